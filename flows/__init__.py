@@ -13,8 +13,9 @@ notebooks), `deployed` (Prefect's forms and schedules) and `slurm` (jobs). These
 2. `config.compose` builds a validated configuration with three points. To learn which parameters
    exist, this step already freezes the user's project (takes a snapshot of its code and data) and
    briefly tests the model.
-3. `launch.prepare` plans the runs, names the experiment, and asks `tasks.history` what to do if
-   that name exists. Up to this point, nothing has been written to the workspace.
+3. `launch.prepare` plans the runs, names the experiment, and asks `tasks.history` what to do if an
+   experiment with that name already exists. Up to this point, nothing has been written to the
+   workspace.
 4. `launch.launch_study` starts Prefect's server, and `flow_run` wraps the rest in a flow run. With
    `orchestrator=none`, this step is skipped. With `executor=slurm`, a job is submitted instead.
 5. `experiment.run_named` calls the stages in `tasks`, from `register` to `publish`.

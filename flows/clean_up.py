@@ -1,8 +1,8 @@
 """Remove data that is not needed to resume, verify or extend a run.
 
-The clean-up runs in the command `clean`, and after an experiment. It needs no lock: files are
-removed only if no running process can need them, and rows are removed together with the claims of
-the processes that wrote them.
+The clean-up runs in the command `clean`, and after an experiment. It needs no lock, for two
+reasons. Files are removed only if no running process can need them. When rows are removed, the
+processes that wrote them also lose their claims (their right to add steps to those runs).
 """
 
 from __future__ import annotations
@@ -99,9 +99,11 @@ def clean_workspace(folder: Path, console: Console, *, dry_run: bool = False) ->
 
 @contextmanager
 def cleaning_afterwards(config: ExperimentConfig, console: Console) -> Iterator[None]:
-    """Clean up after the block, even if runs failed, once `retention.every_hours` have passed.
+    """Clean up the workspace after the block, even if runs failed.
 
-    An error is printed, and does not change the result of the experiment.
+    The clean-up is skipped unless `retention.every_hours` have passed since the last one.
+
+    If the clean-up fails, its error is printed and does not change the result of the experiment.
     """
     failure: RunFailed | None = None
     try:
@@ -126,7 +128,7 @@ def newest_retention(ledger: Ledger) -> RetentionConfig:
     stored = newest.config.get("retention", {}) if newest is not None else {}
     try:
         return RetentionConfig.model_validate(stored)
-    except ValidationError:  # written by another release
+    except ValidationError:  # the settings were written by another release
         return RetentionConfig()
 
 
@@ -234,12 +236,18 @@ def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str],
 
 
 def _unused_versions(ledger: Ledger) -> list[Path]:
-    """Return the stored project files that no experiment uses or may be about to register."""
+    """Return the stored project files that no experiment uses.
+
+    Recent files are excluded, because an experiment may be about to register them.
+    """
     return VersionStore(ledger.workspace).unused(versions_in_use(ledger), before=time.time() - HOUR)
 
 
 def versions_in_use(ledger: Ledger) -> set[str]:
-    """Return the versions that jobs and experiments use, or used before an extension."""
+    """Return the project versions that jobs and experiments use.
+
+    This includes the versions that an experiment used before it was extended.
+    """
     current = ledger.experiments()
     earlier = filter(None, (earlier_experiment(ledger, experiment.name) for experiment in current))
     return frozen_in([*current, *earlier]) | versions_of_jobs(ledger.workspace)
@@ -256,7 +264,7 @@ def frozen_in(experiments: Sequence[Experiment]) -> set[str]:
 
 
 def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
-    """Return removals for the project copies and unfinished outputs of killed commands."""
+    """Return removals for the project copies and unfinished outputs left by killed commands."""
     record = DeliveryRecord(workspace.folder)
     copies = abandoned()
     is_idle = not any(
@@ -266,7 +274,8 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
     outputs = record.temporary_files()
 
     def remove_outputs() -> None:
-        with record.locked():  # a delivery that was under way has ended by then
+        # Acquiring the lock waits for any delivery of outputs that is in progress.
+        with record.locked():
             for path in (*record.temporary_files(), *parts):
                 temporary.remove(path)
 
@@ -284,7 +293,7 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
 
 
 def _temporary_folders(workspace: Workspace, *, is_idle: bool) -> Removal:
-    """Return the temporary folders of killed commands, in TMPDIR and in the workspace.
+    """Return the temporary folders left by killed commands, in TMPDIR and in the workspace.
 
     Locks held on other hosts may not be visible. Folders of other hosts are therefore included only
     if the ledger shows that no host is running an experiment (`is_idle`).
@@ -346,8 +355,8 @@ def unfinished_files(workspace: Workspace) -> list[Path]:
     top_folders = {workspace.folder, *_result_folders(workspace)}
     candidates = list[Path]()
     for parent, _, names in os.walk(workspace.folder):
-        # In deeper folders, a file that is named like a temporary file of an earlier release may be
-        # a model's output.
+        # In deeper folders, a file may be a model's output even if its name looks like that of a
+        # temporary file from an earlier release.
         prefix = "" if Path(parent) in top_folders else f"{parent}/"
         candidates += [Path(parent, name) for name in names if UNFINISHED.fullmatch(prefix + name)]
     candidates += workspace.folder.glob(f"{UNFINISHED_OF_MLFLOW}*")
@@ -368,7 +377,7 @@ def _is_old(path: Path) -> bool:
 def _old_derived_files(
     workspace: Workspace, ledger: Ledger, retention: RetentionConfig, n_removed: int
 ) -> list[Path]:
-    """Return the oldest plots and tables whose removal brings the workspace under its size limit.
+    """Return the oldest plots and tables that must be removed to meet the workspace's size limit.
 
     `n_removed` is the number of bytes that other removals already free. The user's files are kept,
     and so are files that the installed version cannot regenerate.

@@ -1,8 +1,8 @@
 """Prepare the process and its environment variables, wherever quorumlab was started from.
 
-Settings of Prefect, Ray, MLflow and Great Expectations are set before these libraries are imported, unless
-the user has set them. Child processes inherit these settings. `callers_environment.py` removes them
-again when a Python call ends.
+Prefect, Ray, MLflow and Great Expectations are configured through environment variables before they
+are imported. A variable that the user has already set is kept. Child processes inherit these
+settings. `callers_environment.py` removes them again when a Python call ends.
 """
 
 from __future__ import annotations
@@ -47,28 +47,35 @@ SETTINGS = {
     "MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false",
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
     "RAY_DEDUP_LOGS": "1",
-    "RAY_worker_niceness": "0",  # `executor.nice` decides
+    "RAY_worker_niceness": "0",  # the setting `executor.nice` determines the niceness instead
 }
 TABLES_FOLDER = "QUORUMLAB_TABLES"
-"""The variable that names the folder in which the built-in model's processes share parsed data.
+"""The environment variable with the folder where the built-in model's processes share data.
 
-The name is repeated here, because the model's settings are slow to import.
+The folder holds data that is already parsed. The variable's name is repeated here rather than
+imported, because the model's settings are slow to import.
 """
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 UNDELIVERABLE = Event()
-"""Set when Prefect's server is down: waiting for it would delay the end of this process by minutes."""
+"""Set when Prefect's server is down, so that this process does not wait for it at exit.
+
+Waiting would delay the exit by minutes.
+"""
 
 
 class Output(io.FileIO):
-    """Standard output or error that never raises: a closed pipe or full disk must not end an experiment."""
+    """A standard output or error stream that never raises.
+
+    A closed pipe or a full disk must not end an experiment.
+    """
 
     _is_complete = True
 
     def write(self, content: ReadableBuffer, /) -> int:
-        """Write the content, or drop it."""
+        """Write the content. If writing fails, discard the content."""
         try:
             written: int | None
-            while (written := super().write(content)) is None:  # a full pipe that does not block
+            while (written := super().write(content)) is None:  # a non-blocking pipe is full
                 select.select([], [self], [])
         except OSError as error:
             was_complete = self._is_complete
@@ -89,7 +96,7 @@ class CallersOutput:
         self._stream = getattr(sys.stdout, "rich_proxied_file", sys.stdout) or io.StringIO()
 
     def write(self, text: str) -> int:
-        """Write the text at once, or drop it."""
+        """Write the text immediately. If writing fails, discard the text."""
         try:
             self._stream.write(text)
             self._stream.flush()
@@ -106,7 +113,10 @@ class CallersOutput:
 
 
 def _discard_if_gone(stream: IO[Any], error: OSError) -> None:
-    """Replace a closed terminal or pipe by the null device, for libraries and child processes too."""
+    """If the terminal or pipe has been closed, replace it with the null device.
+
+    The replacement also applies to libraries and child processes.
+    """
     if error.errno in (errno.EIO, errno.EPIPE):
         with Path(os.devnull).open("wb") as nowhere:
             os.dup2(nowhere.fileno(), stream.fileno())
@@ -127,12 +137,13 @@ def prepare_process() -> None:
     for descriptor in range(3):
         try:
             os.fstat(descriptor)
-        except OSError:  # closed: the next file to be opened would get its number
+        except OSError:
+            # The descriptor is closed, so the next file to be opened would get its number.
             os.set_inheritable(os.open(os.devnull, os.O_RDWR), True)
     sys.stdin = sys.stdin or os.fdopen(0)
     if not IS_UNIX and isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # a Windows console would misread plain bytes
-    elif sys.stdout is sys.__stdout__:  # otherwise a caller from Python has replaced it
+    elif sys.stdout is sys.__stdout__:  # keep a stream that a Python caller has installed
         sys.stdout, sys.stderr = (_open_output(descriptor) for descriptor in (1, 2))
     try:
         Path.cwd()
@@ -140,7 +151,8 @@ def prepare_process() -> None:
         raise UserError("the current folder was deleted. Change to another one with cd") from None
     os.environ.pop("PYTHONIOENCODING", None)  # child processes write to logs, not to the terminal
     correct_inherited_settings()
-    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # its idle threads spin, and workers wait
+    # OpenBLAS's idle threads busy-wait, which takes CPU time from the workers.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     gc.set_threshold(100_000, 20, 20)  # collecting garbage takes an eighth of the time of imports
     # SQLite releases the GIL for each row, and a busy thread then holds the GIL for this long.
     sys.setswitchinterval(0.0005)
@@ -173,7 +185,7 @@ def correct_inherited_settings() -> None:
 
 
 def api_url(address: str) -> str:
-    """Return the URL of Prefect's API, given that URL or the address of its UI."""
+    """Return the URL of Prefect's API, given the URL of either the API or the UI."""
     address = address.rstrip("/")
     return address if "/" in address.rpartition("://")[2] else f"{address}/api"
 
@@ -189,7 +201,10 @@ def prepare_environment(workspace: Path) -> None:
 
 
 def workspace_folder() -> Path:
-    """Return the workspace of this process, such as a worker's, if no option names one."""
+    """Return the default workspace, which applies if no option names one.
+
+    Prefect's worker, for example, gets its workspace in this way.
+    """
     return Path(os.environ.get("QUORUMLAB_WORKSPACE") or "workspace").expanduser().absolute()
 
 
@@ -199,14 +214,15 @@ def worker_overrides() -> list[str]:
 
 
 def is_in_flow() -> bool:
-    """Return whether a Prefect flow is running this code. Prefect is not imported for that."""
+    """Return whether a Prefect flow is running this code, without importing Prefect."""
     context = sys.modules.get("prefect.context")
     return context is not None and context.FlowRunContext.get() is not None
 
 
 def quiet_prefect_console() -> None:
     """Remove Prefect's logs from the terminal; its UI shows them."""
-    logging.raiseExceptions = False  # a log may not be delivered to a server that is down
+    # If the server is down, log records may fail to be delivered.
+    logging.raiseExceptions = False
     from prefect.logging.handlers import PrefectConsoleHandler
 
     logging.getLogger("prefect.events.clients").setLevel(logging.CRITICAL)

@@ -19,8 +19,9 @@ function, while `flows.flow_run.PrefectOrchestrator` runs the function as a Pref
 of the stages is therefore defined once, and applies with and without Prefect.
 
 A failed run does not stop the stages. The results that exist are written and published, and
-`RunFailed` is raised at the very end. If runs that already had a result fail during an extension,
-the experiment's earlier result is restored, and the extension is reported under another name.
+`RunFailed` is raised at the very end. During an extension, a run that already had a result may fail
+in its additional steps. In that case, the experiment's earlier result is restored, and the
+extension is reported under another name.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ def run_experiment(
     execute: bool = True,
     listener: ProgressListener | None = None,
 ) -> Outcome:
-    """Run every replicate of every point that has no result yet, and publish the results.
+    """Run all replicates that have no result yet, for every point, and publish the results.
 
     Args:
         config: The configuration of the experiment.
@@ -95,7 +96,8 @@ def unchecked_plan(config: ExperimentConfig, points: Sequence[Point]) -> NamedPl
 
     The name of the experiment is not yet checked against the ledger.
     """
-    config, points = renewed(config, points)  # an older release may have stored them
+    # The settings may have been stored by an older release.
+    config, points = renewed(config, points)
     return NamedPlan(config, points, plan_experiment(config, points))
 
 

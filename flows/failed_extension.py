@@ -6,15 +6,16 @@ ledger (`sim_core.ledger.extensions`). That state is restored in three cases:
 
 - Runs that had a result fail in their additional steps. `flows.experiment` then restores the
   experiment immediately, keeps the extension under another name, and raises `ExtensionFailed`.
-- The user passes the earlier sizes to `resume`, and `take_back` restores the experiment. For
-  example, `quorumlab resume tills experiment.replicates=5` drops an unfinished extension from 5 to
-  50 replicates.
+- The user passes the earlier values of the settings in `SIZES` to `resume`, and `take_back`
+  restores the experiment. For example, `quorumlab resume tills experiment.replicates=5` drops an
+  unfinished extension that raised the replicates from 5 to 50.
 - The user runs the earlier command again, which `tasks.history.name_use` recognises.
 
 `way_back` returns the advice that tells the user about the last two options.
 
-An extension is moved to another name only if it loses existing results. One failure among many
-additional replicates should not hide the other replicates.
+An extension is moved to another name only if its failure would cost the user existing results. If
+just one of many additional replicates fails, the extension keeps its name, so that the results of
+the other replicates stay visible.
 """
 
 from __future__ import annotations
@@ -37,14 +38,17 @@ SIZES = ("simulation.steps", "experiment.replicates", "experiment.seeds", "calib
 
 
 class ExtensionFailed(RunFailed):
-    """Runs that had a result failed in an extension, which is now a separate experiment."""
+    """An extension failed in runs that already had a result.
+
+    The extension has been kept as a separate experiment.
+    """
 
     name = ""
     """The name of the experiment that holds the failed extension."""
 
 
 def _earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, object]:
-    """Return the sizes that an extension has changed, with their earlier values."""
+    """Return the settings in `SIZES` that an extension has changed, with their earlier values."""
     sizes = {}
     for key in SIZES:
         section, name = key.split(".")
@@ -59,7 +63,7 @@ def _earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, object]:
 
 
 def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str, object]:
-    """Undo an unfinished extension if `resume` is given the earlier sizes.
+    """Undo an unfinished extension if the user passes the earlier values of `SIZES` to `resume`.
 
     Args:
         ledger: The ledger that holds the experiment.

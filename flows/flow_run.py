@@ -149,7 +149,7 @@ class FlowWork:
 
     @classmethod
     def of(cls, named: NamedPlan, listener: ProgressListener) -> FlowWork:
-        """Return the work of running an experiment."""
+        """Return the `FlowWork` that runs an experiment."""
         return cls(named.name, named.config, named.points, listener, named)
 
 
@@ -207,7 +207,7 @@ def attending() -> Iterator[None]:
     """Send the heartbeats of the current flow run during the block, and keep its page tidy.
 
     Uninformative log messages are filtered out. If the flow run is a retry, the output of the
-    earlier try is cleared from the page.
+    previous attempt is cleared from the page.
     """
     for name in ("prefect.flow_runs", "prefect.task_runs"):
         logging.getLogger(name).addFilter(prefect_tasks.is_worth_reading)
@@ -230,7 +230,7 @@ def run_in_flow(work: FlowWork) -> None:
             expect_finished(report_experiment(work.name, config, stages, listener=listener))
         else:
             run_named(work.named, stages, listener=listener)
-    except BaseException as error:  # Ctrl-C, too
+    except BaseException as error:  # this includes Ctrl-C
         work.error = error
         raise
     with suppress(ServiceUnavailable):
@@ -269,8 +269,8 @@ def run_named_as_flow(named: NamedPlan, listener: ProgressListener) -> None:
 @logged_in()
 def _run_as_flow(work: FlowWork) -> None:
     expect_server()
-    # A temporary server ends with this process, and stopping Prefect's heartbeat takes up to a
-    # second.
+    # Heartbeats are turned off for a temporary server. That server ends with this process anyway,
+    # and stopping Prefect's heartbeat takes up to a second.
     settings = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
     try:
         with temporary_settings(settings):

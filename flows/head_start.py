@@ -68,7 +68,8 @@ def start_services(values: Mapping[str, Any]) -> None:
         with importing_for_children():
             _import((*OF_HELPERS, "prefect.flow_engine"))
     build_server(workspace)
-    has_user_checks = _setting(values, "validation", "expectations")  # they run in the driver
+    # A user's expectations are checked in the driver, so they need no validator process.
+    has_user_checks = _setting(values, "validation", "expectations")
     if _setting(values, "validation", "mode") != "off" and not has_user_checks:
         VALIDATOR.start()
 

@@ -12,12 +12,13 @@ The command line, Python, Prefect's forms, schedules and SLURM's jobs all go thr
 5. *Run* (`launch_study` for a terminal, `flows.deployed` within a flow run): see
    `flows.experiment`.
 
-Until step 5, nothing is written to the workspace. So a mistake costs seconds, and leaves nothing
-behind.
+Until step 5, nothing is written to the workspace. A mistake therefore costs only seconds, and
+leaves nothing behind.
 
-For example, a user repeats a command whose runs all have results. Step 4 finds the stored
-experiment and marks the plan as complete, so the checks that only new runs need are skipped. Step 5
-then finds nothing to simulate, starts no executor, and shows the answer from the ledger.
+For example, suppose that a user repeats a command, and all of its runs already have results. Step 4
+finds the stored experiment and marks the plan as complete, which skips the checks that are needed
+only for new runs. Step 5 then finds nothing to simulate, starts no executor, and shows the answer
+from the ledger.
 """
 
 from __future__ import annotations
@@ -90,13 +91,14 @@ def prepare(
         config: The configuration of the experiment.
         points: The points to run.
         naming: Chooses the name of the planned experiment.
-        may_ask: Whether to ask the user at a terminal if a different experiment with the same name
-            should be kept under a dated name.
+        may_ask: Whether the user may be prompted when a different experiment already has this name.
+            The prompt offers to keep the old experiment under a dated name.
 
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.
     """
-    config, points = renewed(config, points)  # an older release may have stored them
+    # The settings may have been stored by an older release.
+    config, points = renewed(config, points)
     config = ProjectVersions.of(load_model(config.model)).continued(config, points)
     plan = plan_experiment(config, points)
     if config.tracking.kind != "off":
@@ -163,8 +165,8 @@ def launch_study(
         may_ask: Whether the user may be asked about a name conflict. See `prepare`.
         terminal: Shows the progress and the answer.
         waits: If false, return as soon as SLURM has accepted the job.
-        as_submitted: The user's original version of the settings that a SLURM job has adapted to
-            its nodes. See `Session.as_submitted`.
+        as_submitted: If a SLURM job has adapted some settings to its nodes, the values that the
+            user originally submitted. See `Session.as_submitted`.
 
     Returns:
         The name under which the results are stored, and the error if runs failed (otherwise None).

@@ -2,9 +2,9 @@
 
 The runs are simulated again, and the stored hashes prove that the new tables equal the lost tables.
 
-The tables are restored in place. A new attempt would change the recorded times of a finished
-experiment, and also its results if the model ignores its seed. `flows/experiment.py` calls this
-module.
+The tables are restored in place. Storing the runs as a new attempt would change the recorded times
+of a finished experiment. If the model ignores its seed, it would change the results too.
+`flows/experiment.py` calls this module.
 """
 
 from __future__ import annotations

@@ -23,7 +23,8 @@ def stored_plan(
     Args:
         ledger: The ledger that holds the experiment.
         experiment: The stored experiment.
-        rows: The runs that the plan must include at least. By default, all runs of the experiment.
+        rows: The runs that the plan must include. It may include others too. By default, all runs
+            of the experiment.
     """
     rows = each_run(ledger, experiment.name) if rows is None else rows
     config, points = stored_points(experiment)
@@ -33,7 +34,7 @@ def stored_plan(
 
 
 def stored_spec(plan: Plan, row: RunRow) -> RunSpec | None:
-    """Return the specification of a stored run from its experiment's plan.
+    """Look up a stored run in its experiment's plan, and return the run's specification.
 
     Return None if the plan lacks the run, or if the current code gives the run a different key.
     """

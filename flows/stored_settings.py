@@ -23,7 +23,7 @@ def stored_experiment(workspace: Path, name: str) -> tuple[ExperimentConfig, lis
 
 
 def stored_config(workspace: Path, name: str) -> ExperimentConfig:
-    """Return the configuration with which to report an experiment in the ledger.
+    """Return the configuration that is needed to report the results of a stored experiment.
 
     Raises:
         UserError: there is no such experiment.

@@ -20,8 +20,8 @@ and briefly tests the model (`sim_core.user_models`). `values.read_values` stops
 3. `hydra_config` lets Hydra merge the files (`search_path`, `project_files`) and the overrides.
    `hydra_errors` and `quoting` explain Hydra's errors.
 4. `values` lets the model complete the merged values, which the model's schema then validates.
-   Steps 3 and 4 are done for the configuration, and again for each combination.
-   `offered_intervention` first removes an intervention that is set only in the model's file.
+   Steps 3 and 4 are done for the configuration, and again for each combination. Before validation,
+   `offered_intervention` removes an intervention if only the model's file sets it.
 5. `points` combines the sweeps with the points and parts of a study, `labels` names them, and
    `design_points` makes the points of a design. `tables`, `calibration` and `search` add the
    settings for a table of draws, a calibration or a search.

@@ -12,7 +12,7 @@ from quorumlab.sim_core.system.folders.project import project_folder
 
 
 def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConfig:
-    """Return a configuration with the content of `calibrate.data`, if it is a calibration.
+    """If the configuration is a calibration, return it with the content of `calibrate.data`.
 
     Raises:
         UserError: the data cannot be read or does not suit the noise, or there are several points.

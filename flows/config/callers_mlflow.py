@@ -38,7 +38,8 @@ def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> E
     changes: dict[str, object] = {}
     if tracking.kind == "mlflow_caller":
         store = tracking.uri or _chosen_store() or _default_store()
-        # A password stays in the environment variable, where `tracking_address` finds it.
+        # The password is not stored. It stays in the environment variable, where `tracking_address`
+        # finds it.
         changes = {"uri": None if WITH_PASSWORD.search(store) else store, "caller": _chosen_place()}
     elif tracking.kind == "mlflow_local" and "tracking" not in map(key_of, overrides):
         changes = {"passed_over": without_logins(_chosen_store() or "")}
@@ -46,7 +47,10 @@ def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> E
 
 
 def _chosen_store() -> str | None:
-    """Return the address of the caller's store, if the caller has set one or uses the default."""
+    """Return the address of the caller's MLflow store, or None if the caller has not chosen one.
+
+    A caller that has imported MLflow and chosen only an experiment or a run gets the default store.
+    """
     mlflow = sys.modules.get("mlflow")
     if mlflow is not None and (mlflow.is_tracking_uri_set() or _chosen_place() != CallersPlace()):
         return _absolute(mlflow.get_tracking_uri())

@@ -1,4 +1,7 @@
-"""Record the command that creates an experiment, so that it works in a copy of the project."""
+"""Record the command that creates an experiment.
+
+The recorded command also works in a copy of the project.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ OF_THE_MACHINE = (
 def with_command(
     config: ExperimentConfig, overrides: Sequence[str], flags: Sequence[str] = ()
 ) -> ExperimentConfig:
-    """Return the configuration with the command line that reproduces it in `output.command`.
+    """Return the configuration with `output.command` set to the command line that reproduces it.
 
     Args:
         config: The composed configuration.
@@ -67,5 +70,5 @@ def _is_of_the_study(override: str) -> bool:
 
 
 def of_the_study(overrides: Sequence[str]) -> list[str]:
-    """Return the overrides without those that only determine where an experiment runs."""
+    """Return the overrides, except those that only determine where the experiment is executed."""
     return list(filter(_is_of_the_study, overrides))

@@ -2,10 +2,10 @@
 
 The package's docstring lists the steps in order.
 
-The overrides that all combinations of a sweep share give the *base* configuration. Each combination
-is then composed as a whole, and its point keeps only the sections that differ from the base.
-Changing individual values of the base would not be enough: an override may choose another file of a
-group, and interpolations may depend on the override.
+The *base* configuration is composed from the overrides that are common to all combinations of a
+sweep. Each combination is then composed as a whole, and its point keeps only the sections that
+differ from the base. Changing individual values of the base would not be enough: an override may
+choose another file of a group, and interpolations may depend on the override.
 
 `points.py` creates the points.
 
@@ -84,11 +84,11 @@ def compose_experiment(
     Args:
         overrides: Overrides in Hydra's grammar, such as `parameters.tills=2`.
         config_name: The name of the primary file in `conf/`, without its extension.
-        multirun: Whether overrides may be sweeps (`key=a,b`, `range`, `choice`, `glob`). The points
-            are all combinations, each combined with every point of the study.
+        multirun: Whether overrides may be sweeps (`key=a,b`, `range`, `choice`, `glob`). Each
+            combination of the swept values is combined with every named point of the study.
             `hydra.sweeper.params` is always swept.
         preview: Called with the first point's unvalidated values, before the model is loaded.
-        points: Named points to add to the study's points, as overrides by label.
+        points: Named points to add to the study. Maps each label to the point's overrides.
         given: Rows of values from Python. The rows are swept too.
         parts: For each row of `given`, the names of the parts of the study that contain the row.
 
@@ -150,7 +150,7 @@ def compose_study(
     Args:
         overrides: Overrides in Hydra's grammar, such as `parameters.tills=2`.
         multirun: Whether overrides may be sweeps.
-        points: Named points to add to the study's points, as overrides by label.
+        points: Named points to add to the study. Maps each label to the point's overrides.
         given: Rows of values from Python. The rows are swept too.
         parts: For each row of `given`, the names of the parts of the study that contain the row.
     """
@@ -178,7 +178,8 @@ def _flags(config_name: str, *, multirun: bool = False) -> list[str]:
 def _with_baseline(config: ExperimentConfig, study: StudyPoints) -> ExperimentConfig:
     """Return the configuration with its baseline resolved to the label of a point.
 
-    If the baseline is a named point of the study that expands to several points, the first is used.
+    A named point of the study may expand to several points. If the baseline is such a point, the
+    first of them is used.
 
     Raises:
         ConfigurationError: the baseline is neither a label nor a named point of the study.
@@ -271,7 +272,7 @@ def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) 
 def _expand_sweeps(
     config_name: str, overrides: list[str], *, multirun: bool
 ) -> tuple[list[str], list[list[str]]]:
-    """Return the overrides that all combinations share, and those of each combination."""
+    """Return the overrides that are common to all combinations, and those of each combination."""
     typed = expand(overrides)
     provide_plugins(typed[0])
     with explained(overrides):
@@ -297,8 +298,8 @@ def _load_base(
     swept = [word for word in first if word not in common]
     if any(key_of(word) == "model" or isinstance(word, Given) for word in swept):
         return load_values(config_name, first)
-    # `scenarios_of` reports that these keys cannot be swept. A base without these keys would report
-    # them as missing instead.
+    # These keys cannot be swept, which `scenarios_of` reports later. If the base configuration
+    # lacked them, the user would instead be told that they are missing.
     if any(key_of(word).startswith(("experiment.", "comparison.")) for word in swept):
         return load_values(config_name, first)
     if first != common:  # test the model with these values, not with its defaults

@@ -5,10 +5,10 @@ without Hydra. For example, with `parameters.staff=${parameters.tills}`, a run t
 must also get a staff of 3, and not the number that Hydra resolved.
 
 1. `interpolations_in` adds the model's unresolved interpolations to the field `interpolations` of
-   its settings, together with the values outside the model's sections that they refer to.
+   its settings. If they refer to values outside the model's sections, those values are added too.
 2. `sim_core.runs.derived` evaluates those interpolations whenever a value is set. That module
-   supports only plain references and formulas. `why_composed` returns the reason if a key needs
-   Hydra instead.
+   supports only plain references and formulas. If a key can be set only through Hydra,
+   `why_composed` returns the reason.
 3. `with_needed_interpolations` finally drops the interpolations that depend on no drawn or searched
    key. The field is part of the run keys, and a value must give the same run key whether it was
    typed or interpolated.
@@ -108,7 +108,9 @@ def why_composed(settings: Mapping[str, Any], key: str) -> str | None:
 def with_needed_interpolations(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, list[Point]]:
-    """Keep only the interpolations that depend on drawn or searched keys, as run keys hash them.
+    """Keep only the interpolations that depend on drawn or searched keys.
+
+    The others are dropped because interpolations are hashed into the run keys.
 
     Raises:
         ConfigurationError: such an interpolation cannot be evaluated without Hydra.

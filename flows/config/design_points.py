@@ -88,7 +88,10 @@ def _one_at_a_time(design: OneAtATimeDesign, base: Mapping[str, Any]) -> list[tu
 
 
 def _labels(keys: Sequence[str], rows: Sequence[Sequence[Any]]) -> list[str]:
-    """Return labels that name the values of each row, or numbers if too long or not unique."""
+    """Return a label for each row, made from the row's values.
+
+    If any label is too long or not unique, the rows are numbered instead: `p1`, `p2` and so on.
+    """
     labels = [
         "_".join(_label(k, v) for k, v in zip(keys, row, strict=True) if v is not KEEP) or "base"
         for row in rows
@@ -142,7 +145,7 @@ def is_group(key: str) -> bool:
 
 
 def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
-    """Run the checks of factors that need no configuration.
+    """Check the factors, as far as that is possible without a configuration.
 
     Raises:
         ConfigurationError: a factor cannot affect results, or a value of a group is not one of its

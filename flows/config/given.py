@@ -36,7 +36,7 @@ class Given(str):
 
     @property
     def is_inert(self) -> bool:
-        """Whether the value can safely be present while interpolations are resolved."""
+        """Whether it is safe to insert the value before interpolations are resolved."""
         return not ("${" in self or "???" in self or not_data(self))
 
 
@@ -62,7 +62,7 @@ def set_names(values: dict[str, Any], names: Sequence[str], value: Any) -> None:
 
 
 def as_typed(rows: Rows, parts: Parts = ()) -> list[str]:
-    """Return the overrides with which a command would make the same points."""
+    """Return the command-line overrides that would produce the same points."""
     if parts:
         grids = {
             name: [row for row, part_names in zip(rows, parts, strict=True) if name in part_names]

@@ -9,8 +9,9 @@ restores the calling program's Hydra instance. Composition has two steps:
    do not grow too large.
 
 Hydra needs about a fifth of a second for one composition, which would be minutes for a sweep of a
-thousand points. So `unresolved` has Hydra merge only the overrides that may change the structure,
-caches that result, and applies the *plain* overrides, which set one simple value, to a copy. For
+thousand points. `unresolved` therefore takes a shortcut. It passes to Hydra only the overrides that
+may change the structure of the configuration, and caches the result. The remaining overrides,
+called *plain*, each set one simple value, and are applied to a copy of the cached result. For
 example, the points of `model=external parameters.tills=1,2,3` share the one composition of
 `model=external`. If the shortcut could give another result, as when a key is set twice, Hydra gets
 all overrides.
@@ -68,11 +69,11 @@ OPEN_SECTION = re.compile(
     r"\+*(parameters|classes|metrics|outcomes|figures|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
-"""Sections whose keys are unknown to Hydra: users choose them, or the default is null."""
+"""Sections whose keys Hydra does not know, because users choose them or the default is null."""
 _now_values: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
 _cached_files: list[object] = []
-"""Paths and modification times of the files in `conf/` behind the cached compositions."""
+"""Paths and modification times of the files in `conf/` that the cached compositions used."""
 
 
 @contextmanager
@@ -193,9 +194,9 @@ def _replace_in_strings(value: Any, old: str, new: str) -> Any:
 def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
     """Merge files and overrides with Hydra, and leave the interpolations unresolved.
 
-    A merge takes a fifth of a second. The points of a sweep mostly differ in plain values, so these
-    values are set on a copy of the cached composition. Keys with characters that Hydra's grammar
-    does not allow are also set on that copy.
+    A merge takes a fifth of a second. The points of a sweep mostly differ in plain values (single
+    numbers or words), so these values are set on a copy of the cached composition. Keys with
+    characters that Hydra's grammar does not allow are also set on that copy.
 
     Raises:
         HydraException: as `hydra.compose` does.
@@ -215,7 +216,8 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
             _set_plain_value(values, word) for word in overrides if word not in structural
         )
     if not can_use_shortcut:
-        composition = _compose(config_name, tuple(overrides))  # Hydra reports any mistake
+        # If an override is invalid, Hydra reports the mistake.
+        composition = _compose(config_name, tuple(overrides))
         values = copied(composition.values)
     for word in foreign:
         set_names(values, names_in(word), _value_of(word))
@@ -225,7 +227,10 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
 
 
 def _is_plain(override: str) -> bool:
-    """Return whether an override sets one value, rather than choosing from a user's group."""
+    """Return whether an override is plain, meaning that it sets a single value.
+
+    An override that chooses a file from one of the user's groups is not plain.
+    """
     if not PLAIN.fullmatch(override):
         return False
     key = override.partition("=")[0]
@@ -233,7 +238,10 @@ def _is_plain(override: str) -> bool:
 
 
 def _allow_intervention_keys(config_name: str, overrides: Sequence[str]) -> list[str]:
-    """Allow any key under `intervention.` for a user's model. Hydra checks it for other models."""
+    """If the model is a user's model, allow any key under `intervention.`.
+
+    For other models, Hydra checks these keys.
+    """
     others = [word for word in overrides if not INTERVENTION.match(word)]
     if (
         len(others) == len(overrides)
@@ -244,7 +252,7 @@ def _allow_intervention_keys(config_name: str, overrides: Sequence[str]) -> list
 
 
 def adding_parameters(overrides: Sequence[str]) -> list[str]:
-    """Add `++` to overrides of keys unknown to Hydra: parameters, metrics, old keys and so on.
+    """Prefix an override with `++` if Hydra does not know its key, as for parameters and metrics.
 
     >>> adding_parameters(["parameters.wolves=10", "model=external"])
     ['++parameters.wolves=10', 'model=external']
@@ -306,7 +314,7 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
 
 
 def provide_plugins(overrides: Iterable[str]) -> None:
-    """Register the plug-ins that the overrides choose with Hydra, with their schemas' defaults.
+    """Register with Hydra each plug-in that the overrides choose, with its schema's defaults.
 
     Raises:
         ConfigurationError: a chosen plug-in cannot be used.

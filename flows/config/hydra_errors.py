@@ -26,7 +26,7 @@ from quorumlab.sim_core.text.messages import did_you_mean, shortened, shown, sim
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 MAX_MESSAGE = 400
-"""Maximum number of characters that are shown of Hydra's message."""
+"""The maximum number of characters of Hydra's message that are shown."""
 UNKNOWN_KEY = re.compile(r"Could not override '([^']+)'")
 NOT_UNDERSTOOD = re.compile(
     r"LexerNoViableAltException|no viable alternative at input|(mismatched|extraneous) input|missing EQUAL"
@@ -143,7 +143,7 @@ def _describe_key(override: str) -> str:
 
 @lru_cache
 def owners_of(key: str) -> list[str]:
-    """Return the choices of a group that have a key.
+    """Return the config group choices that define the given key.
 
     >>> owners_of("adversary.join_step"), owners_of("adversary.shar")
     (['adversary=sybil'], [])

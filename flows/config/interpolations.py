@@ -15,7 +15,7 @@ from quorumlab.sim_core.text.messages import shortened
 from quorumlab.sim_core.text.yaml_limits import MAX_DEPTH, Extent
 
 REFERENCE = re.compile(r"\$\{\s*(?:oc\.[\w.]+\s*:\s*['\"]?)?(\.*)([\w.\[\]-]+)\s*['\"]?\s*[,}]")
-"""`${a.b}`, `${..b}`, or the key that a resolver such as `oc.select` is given."""
+"""Matches `${a.b}`, `${..b}`, or the key that is passed to a resolver such as `oc.select`."""
 Key = tuple[str, ...]
 
 
@@ -67,7 +67,7 @@ class _Measure:
 
 
 def _target(key: Key, dots: str, path: str) -> Key:
-    """Return the key that a reference in the value of `key` names.
+    """Given a reference that occurs in the value of `key`, return the key that it refers to.
 
     >>> _target(("a", "b", "c"), "..", "d[0]"), _target(("a", "b"), "", "d.e")
     (('a', 'd', '0'), ('d', 'e'))

@@ -13,7 +13,7 @@ from quorumlab.sim_core.user_models.intervention import APPLY_KEY
 def shortened_paths(overrides: set[str]) -> dict[str, str]:
     """Return a shorter form of each override whose value is a path, for use in labels.
 
-    The folders and extensions that all paths of the same key share are removed.
+    If all paths for a key have the same folders or the same extension, that common part is removed.
     """
     parts: dict[str, dict[str, list[str]]] = {}
     for word in overrides:

@@ -41,7 +41,7 @@ def with_readable_key(override: str) -> str:
 
 
 def without_quoted_names(override: str) -> str:
-    """Return an override whose key has no quotes around its names.
+    """Return the override with the quotes removed from the names in its key.
 
     >>> without_quoted_names('parameters.p."Birth rate"="a.b"')
     'parameters.p.Birth rate="a.b"'
@@ -62,7 +62,7 @@ def _with_stand_ins(quoted: str) -> str:
 
 
 def names_in(override: str) -> list[str]:
-    """Return the names that the key of an override consists of, as the model spells them.
+    """Split the key of an override into its names, spelled as in the model.
 
     >>> names_in(without_quoted_names('++parameters."a=b.c "=1'))
     ['parameters', 'a=b.c ']

@@ -15,10 +15,10 @@ if its interpolation depends on a key that is set.
     model=market intervention.tax=0,0.1     tax is set at step 5
     model=market intervention.step=10       tax is set to 0 at step 10
 
-The section applies as a whole, because its values may describe one policy together, and because a
-form shows them all. `load_values` (`values.py`) decides for each point, so a study's baseline stays
-without an intervention. Stored settings contain only interventions that apply, so the decision is
-never repeated for them.
+Once any key of the section is set, all its defaults apply. The values may together describe one
+policy, and a form shows all of them. `load_values` (`values.py`) decides for each point, so a
+study's baseline stays without an intervention. Stored settings contain only interventions that
+apply, so the decision is never repeated for them.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ Values = dict[str, Any]
 def without_offer(
     values: Values, config_name: str, overrides: Sequence[str], complete: Callable[[Values], Values]
 ) -> Values:
-    """Return the composed values without their intervention, if only the model's file sets it.
+    """Return the composed values. If only the model's file sets the intervention, remove it.
 
     Args:
         values: The composed values.
@@ -73,7 +73,8 @@ def without_offer(
     keys.discard("")  # the key of an empty file
     if overlap([*keys, *following(texts_in(composition.values), keys)], [SECTION]):
         return values
-    note_functions([section.get(APPLY)])  # points with and without the function share one version
+    # Points with and without the intervention's function must share one project version.
+    note_functions([section.get(APPLY)])
     _offered_steps().append(section[STEP])
     return {key: value for key, value in values.items() if key != SECTION}
 
@@ -91,7 +92,7 @@ def say_if_only_offered(config: ExperimentConfig, points: Sequence[Point] = ()) 
 
 
 def _offered_steps() -> list[object]:
-    """Return the steps of the interventions removed from the experiment being composed."""
+    """Return the steps of the interventions that were removed while composing this experiment."""
     return current_planning_cache().once("steps of offered interventions", list)
 
 

@@ -53,7 +53,7 @@ WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
 BARE_PATHS = re.compile(
     r"(\+*(?:[\w.]*path|uncertainty\.table|calibrate\.data)=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)"
 )
-"""An override of a path that uses no quotes, lists, functions or escapes of Hydra's grammar."""
+"""Matches an override that sets a path without Hydra's quotes, lists, functions or escapes."""
 
 
 def check_overrides(
@@ -111,7 +111,10 @@ def check_overrides(
 
 
 def for_hydra(override: str) -> str:
-    """Rewrite the quotes in an override of a command, point or sweep so Hydra can parse it."""
+    """Rewrite the quotes in an override so that Hydra can parse it.
+
+    The override may come from a command, a point or a sweep.
+    """
     return quote_paths(quote_formulas(without_quoted_names(override)))
 
 
@@ -134,7 +137,8 @@ def quote_formulas(override: str) -> str:
         text = re.sub("\0", lambda _: next(hidden), item[0].strip("'\""))
         return '"{}"'.format(with_quoted_formulas(text).replace('"', "'"))
 
-    # An item of a sweep, a list or a dictionary is quoted whole, with any text around its formula.
+    # If an item of a sweep, a list or a dictionary contains a formula, the whole item is quoted,
+    # including any text around the formula.
     items = r"""'[^'"]*'|"[^'"]*"|[\w./-]*(?:\0[\w./-]*)+"""
     return key + equals + re.sub(items, lambda x: with_quotes(x) if "\0" in x[0] else x[0], masked)
 

@@ -23,7 +23,7 @@ def how_to_choose() -> str:
 
 
 def warn_of_other_model(config: ExperimentConfig, overrides: Sequence[str]) -> None:
-    """Warn if a project with registered models runs the built-in model only by default."""
+    """Warn if the command falls back to the built-in model although the project has its own."""
     keys = {word.lstrip("+").partition("=")[0].partition(".")[0] for word in overrides}
     network_keys = {"model", "study", *config.settings.model_fields} - {"simulation"}
     if config.model == FIRST_MODEL and keys.isdisjoint(network_keys) and registered_models():

@@ -11,8 +11,8 @@ concatenated:
       grid: ["parameters.buffer=1,2", "parameters.retries=1,2"]
       control: [parameters.buffer=60]
 
-This study has the four points `grid_buffer-1_retries-1` and so on, and the point `control`. A
-configuration that occurs in two parts becomes a single point. That point keeps its first label, so
+This study has the four points `grid_buffer-1_retries-1` and so on, and the point `control`. If the
+same settings occur in two parts, they become a single point. That point keeps its first label, so
 that adding a part at the end renames nothing.
 """
 
@@ -240,7 +240,10 @@ def _expect_distinct(points: Sequence[Point]) -> None:
 
 
 def with_shared_points_once(config: ExperimentConfig, study: StudyPoints) -> StudyPoints:
-    """Merge points that have the same runs in different parts. Planning rejects other repeats."""
+    """Merge the points of different parts that would produce the same runs.
+
+    Any other duplicate points are rejected later, during planning.
+    """
     if not any(point.parts for point in study.points):
         return study
     points: list[Point] = []

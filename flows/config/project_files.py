@@ -139,7 +139,7 @@ def unreadable(file: Path, error: Exception) -> ConfigurationError:
 
 @contextmanager
 def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
-    """Let a Hydra instance that is initialised in the block read the user's folders.
+    """Make the user's folders readable to any Hydra instance that is initialised in the block.
 
     Raises:
         ConfigurationError: raised in the block. The message is prefixed with the files that set the
@@ -167,7 +167,7 @@ def files_read() -> list[ProjectFile]:
 
 
 def leaves(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the plain values in nested mappings and lists, with their dotted keys.
+    """Yield the leaf values of nested mappings and lists, with their dotted keys.
 
     >>> dict(leaves({"a": {"b": 1, "c": [2]}, "d": {}}))
     {'a.b': 1, 'a.c.0': 2, 'd': {}}

@@ -48,7 +48,7 @@ from quorumlab.sim_core.versions.store import version_of
 
 LOG = logging.getLogger("quorumlab.experiment")
 WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
-"""The pattern of strings that a form may pass to a parameter without choices."""
+"""If a parameter has no list of choices, a string from a form must match this pattern."""
 FROM_FORMS = {
     "parameters",
     "intervention",
@@ -70,7 +70,7 @@ The other settings refer to code or files. Version, binding and workspace are ch
 OF_VALUES = ("parameters", SECTION)
 """The sections whose keys are defined by the user's model."""
 TABLES = "uncertainty.table"
-"""The key under `choices` that lists the tables of draws which a form offers."""
+"""The key under `choices` that lists which tables of draws a form offers."""
 STEP_HELP = (
     "The first step with the change. The intervention is made only if you change one of its "
     "fields, or give one a list."
@@ -91,9 +91,9 @@ class Registration:
     needed: Sequence[str]
     """The parameters that have no value yet."""
     types: Mapping[str, str]
-    """Names of the plain types that parameters are annotated with."""
+    """The names of the simple types in the parameters' annotations."""
     in_templates: Container[str] = ()
-    """The parameters whose values become part of a file's text, which may be code."""
+    """The parameters whose values are inserted into a template file, which may be source code."""
     tables: Sequence[str] = ()
     """The tables of draws that a form offers."""
     descriptions: Mapping[str, str] = field(default_factory=dict)
@@ -177,12 +177,12 @@ class Registration:
 
 
 def is_word(text: str) -> bool:
-    """Return whether a form may pass this string to a parameter without choices."""
+    """Return whether a form may pass this string to a parameter that has no list of choices."""
     return bool(re.fullmatch(WORD, text)) and not is_path(text)
 
 
 def is_path(value: object) -> bool:
-    """Return whether a value looks like the name of a file, or names one in the project."""
+    """Return whether a value looks like a file name, or is the name of a file in the project."""
     if not isinstance(value, str) or not value:
         return False
     if re.search(r"[/\\]|\.[A-Za-z]\w*$", value):
@@ -281,7 +281,7 @@ def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) 
 
 
 def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
-    """Check that a configuration from a form sets only data, if it runs a user's model.
+    """If a configuration from a form runs a user's model, check that it sets nothing but data.
 
     Raises:
         ConfigurationError: the configuration names a program, class or file that the project does
@@ -357,7 +357,10 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
 
 
 def _has_own_binding(settings: dict[str, Any]) -> bool:
-    """Return whether the settings have no binding, or the binding that their model would get."""
+    """Return whether the binding in the settings is the one that quorumlab would detect itself.
+
+    Also return True if the settings have no binding.
+    """
     if not settings.get("binding"):
         return True
     expected = Preparation.of(load_model(settings["model"])).complete(settings)["binding"]
@@ -379,7 +382,8 @@ def _models_of(program: tuple[str | None, str | None]) -> Iterator[str]:
         try:
             with initialized([f"model={name}"], "config") as (checked, _):
                 values, _ = read_values("config", checked)
-        except ConfigurationError as error:  # one model's file must not stop the others
+        except ConfigurationError as error:
+            # An error in one model's file must not keep the other models from being checked.
             LOG.warning("%s", error)
             continue
         if _program(values) == program:

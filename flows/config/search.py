@@ -58,7 +58,7 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
 
 
 def _combinations(factors: dict[str, Any]) -> list[tuple[Any, ...]]:
-    """Return a row for each combination of group choices, with other factors' first values."""
+    """Return a row for each combination of group choices. Other factors get their first value."""
     parts = [
         names if is_group(key) else [names.low if isinstance(names, Range) else names[0]]
         for key, names in factors.items()

@@ -23,7 +23,7 @@ _noted_files: ContextVar[set[Path]] = ContextVar("noted")
 
 @contextmanager
 def noting_files(files: set[Path]) -> Iterator[None]:
-    """During the block, add each user's file that a configuration uses to the set `files`."""
+    """During the block, record in `files` which of the user's files a configuration uses."""
     token = _noted_files.set(files)
     try:
         yield

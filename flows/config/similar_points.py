@@ -2,12 +2,13 @@
 
 Composing a point in full takes 2 ms: Hydra's values are copied, checked and completed by the model.
 But the points of a sweep mostly differ in a few numbers. Overrides that are equal apart from their
-numbers have the same *pattern*, and `SimilarPoints` sets the numbers on the last fully composed
-point of that pattern, as a design does.
+numbers have the same *pattern*. `SimilarPoints` takes the last fully composed point of a pattern
+and replaces only its numbers, as a design does.
 
 A number can have side effects. For example, AgentPy's `parameters.steps` also sets the length of a
-run. So the first `N_COMPARED` values of each key are composed in full, and compared with the quick
-result. After one difference, all points of that pattern are composed in full.
+run. To detect such effects, the first `N_COMPARED` values of each key are composed in full, and
+compared with the quick result. If the two ever differ, all points of that pattern are composed in
+full.
 
 In a grid of 100 x 100 numbers, 31 points are composed in full.
 """
@@ -51,7 +52,11 @@ class _Pattern:
     compared: defaultdict[str, set[int | float]] = field(default_factory=lambda: defaultdict(set))
 
     def is_proven(self, numbers: Numbers) -> bool:
-        """Return whether each number, or enough other values of its key, has been compared."""
+        """Return whether the shortcut has been verified for these numbers.
+
+        For each key, either this value or at least `N_COMPARED` other values must have been
+        compared with a full composition.
+        """
         return all(
             value in self.compared[key] or len(self.compared[key]) >= N_COMPARED
             for key, value in numbers.items()
@@ -113,7 +118,7 @@ class SimilarPoints:
         return config
 
     def _split(self, overrides: Sequence[str]) -> tuple[tuple[str, ...], Numbers]:
-        """Return the pattern of a point's overrides, and the numbers that it leaves out."""
+        """Split a point's overrides into their pattern and their numbers."""
         words = []
         numbers: Numbers = {}
         for word in overrides:

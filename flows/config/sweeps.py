@@ -22,7 +22,10 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import listed, shortened
 
 MAX_COMBINATIONS = 1_000_000
-"""Maximum number of points in a sweep: the default of `limits.max_runs`, which bounds designs."""
+"""The maximum number of points in a sweep.
+
+It equals the default of `limits.max_runs`, which limits the size of designs.
+"""
 MAX_SEEDS_SHOWN = 100
 
 
@@ -129,6 +132,6 @@ def _values(override: Override) -> Iterator[object]:
 def _belongs_to_other_choice(
     override: str, others: Sequence[str], combination: Sequence[str]
 ) -> bool:
-    """Return whether a key belongs to other choices of its group, but not to the chosen one."""
+    """Return whether a key exists in other choices of its group, but not in the chosen one."""
     owners = owners_of(override.partition("=")[0])
     return any(word in owners for word in others) and not any(w in owners for w in combination)

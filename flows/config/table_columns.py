@@ -23,14 +23,18 @@ if TYPE_CHECKING:
 
 
 def known_keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """Return the keys of a model's settings, with their values at the first point that has them."""
+    """Return the keys of a model's settings, with their values.
+
+    Each value comes from the first point that has the key.
+    """
     base = config.model_part().model_dump(mode="json")
     keys: dict[str, Any] = {}
     for point in points:
         values = base | dict(point)
         for key, value in leaves(values):
             keys.setdefault(key, value)
-            while "." in key:  # a list can be given whole
+            # A column may also set a whole list, so lists count as keys too.
+            while "." in key:
                 key = key.rpartition(".")[0]
                 parent = part_at(values, key)
                 if isinstance(parent, list):
@@ -148,7 +152,10 @@ def values_of(cells: Cells, name: str, key: str, default: Any, source: str) -> l
 def _expect_shares(
     cells: Cells, name: str, key: str, default: Any, numbers: Sequence[float], source: str
 ) -> None:
-    """Reject percent signs if the key's default, or else its name, suggests a value in percent."""
+    """Reject cells with a percent sign if the key seems to expect a percentage, not a fraction.
+
+    This is judged from the size of the key's default, and from the key's name.
+    """
     from quorumlab.sim_core.tables.numbers import percent_in
 
     pairs = zip(cells.frame[name], numbers, strict=True)

@@ -12,9 +12,10 @@ The last row on the left is a total: it has such a label, and each of its number
 mean of the numbers above. The last row on the right is a scenario. Subtotals between the rows are
 found in the same way.
 
-A row `Average` between a low and a high scenario may well be a scenario itself. A row that is named
-after another statistic, or whose label has further words as in `total lockdown`, is therefore
-removed only if it belongs to a block of statistics that includes a total or a standard deviation.
+A row `Average` between a low and a high scenario may well be a scenario itself. The same is true of
+a row whose label has further words, as in `total lockdown`. A stricter rule therefore applies to
+such labels, and to rows that are named after a statistic other than the total. These rows are
+removed only if they belong to a block of statistics that includes a total or a standard deviation.
 If such a row is kept although one of its numbers matches the statistic, a note tells the user.
 """
 
@@ -101,7 +102,7 @@ def without_totals(cells: Cells, names: Sequence[str]) -> Cells:
 
 
 def _labels(cells: Cells) -> dict[int, str]:
-    """Return each row's first cell that contains a letter, by row number."""
+    """Map each row number to the first cell in that row that contains a letter."""
     return {
         number: next((cell for cell in row if any(map(str.isalpha, cell))), "")
         for number, *row in cells.frame.itertuples()

@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 LABELS = ("label", "scenario", "name", "point")
 COUNTERS = r"Unnamed: 0|\.?(draw|chain|iteration|sample)|id|index|row(names?)?|n[or]\.?|number|#"
 NO_KEYS = re.compile(rf"{COUNTERS}|\w+__|(note|comment|remark|description)s?", re.IGNORECASE)
-"""Columns that samplers and people add. They are ignored unless the model has such a key."""
+"""Matches columns that samplers or people often add to a table.
+
+Such a column is ignored unless the model has a key of that name.
+"""
 FOOTNOTE = re.compile(r"(sources?|notes?|quelle) ?:.*|\*.*|`{3,}", re.IGNORECASE)
 
 
@@ -106,7 +109,7 @@ def with_table_of_draws(
 
 
 def keys_set_by_tables(config: ExperimentConfig, workspace: Path) -> list[str]:
-    """Return the keys that the columns of the tables of scenarios and of draws may set.
+    """Return the keys that may be set by a column in the table of scenarios or of draws.
 
     Raises:
         UserError: a table cannot be read.
@@ -147,7 +150,10 @@ def _summary_rows(cells: Cells, defaults: Mapping[str, Any]) -> list[int]:
 
 
 def with_state_of_fit(config: ExperimentConfig) -> ExperimentConfig:
-    """Update a stored configuration's warning that the calibration behind its draws has no fit."""
+    """Refresh the "no fit" warning in a stored configuration whose draws come from a calibration.
+
+    The warning is added or removed according to the calibration's current findings.
+    """
     settings = config.uncertainty
     if settings.table is None:
         return config
@@ -160,7 +166,7 @@ def with_state_of_fit(config: ExperimentConfig) -> ExperimentConfig:
 
 
 def _source_calibration(table: str, workspace: Path) -> tuple[str, Findings | None]:
-    """Return the name and findings of the experiment that a table of draws comes from, if any."""
+    """If a table of draws comes from an experiment, return that experiment's name and findings."""
     file = project_folder() / Path(table).expanduser()
     folder = Workspace(workspace.expanduser().absolute())
     owner = file.resolve().parent.name
@@ -268,7 +274,9 @@ def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | No
             continue
         if not keys or not isinstance(known[keys[0]], str | None):
             return name
-        if known[keys[0]] not in set(cells.frame[name]):  # a column with the default sets the key
+        # If the column contained the key's default value, it would clearly be meant to set that
+        # key.
+        if known[keys[0]] not in set(cells.frame[name]):
             raise ConfigurationError(
                 f"{path}: column {shown(name)} could set {keys[0]}, or only name the rows. Call it "
                 f"{keys[0].removeprefix('parameters.')} to set it, or label to name them"

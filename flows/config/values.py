@@ -57,7 +57,7 @@ def load_values(
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
     """Return a configuration as plain values completed by its model, and the study's points."""
     values, study = read_values(config_name, overrides)
-    values.pop("choices", None)  # for forms
+    values.pop("choices", None)  # `choices` is used only by forms
     note_policies(word for point_overrides in study.values() for word in point_overrides)
     # For a user's model, this freezes the project, reads the ledger and tests the model.
     complete = Preparation.of(load_model(values["model"])).complete
@@ -91,7 +91,10 @@ def _expect_no_pasted_numbers(
 
 
 def note_policies(overrides: Iterable[str]) -> None:
-    """Add the functions that overrides assign to `intervention.apply` to every point's version."""
+    """Record the functions that overrides assign to `intervention.apply`.
+
+    The project version of every point then includes these functions.
+    """
     apply_overrides = [word for word in overrides if key_of(word) == APPLY_KEY]
     # An override in a part of a study may sweep over several functions.
     expanded = (word for swept in apply_overrides for (word,) in expand([swept]))
@@ -124,7 +127,8 @@ def read_values(
         if type(section.get("name")) is int:
             section["name"] = str(section["name"])
         if section.get("seeds") is not None and not _asks_for_replicates(overrides):
-            section.pop("replicates", None)  # the schema counts the seeds
+            # The schema derives the number of replicates from the seeds.
+            section.pop("replicates", None)
     # Hydra reads a label or a name such as 2024 as a number.
     section = values.get("comparison")
     if isinstance(section, dict) and type(section.get("baseline")) in (int, float):
@@ -153,7 +157,10 @@ def _asks_for_replicates(overrides: Sequence[str]) -> bool:
 
 
 def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequence[str]) -> None:
-    """Remove the user's extra top-level keys. An interpolation must refer to each such key."""
+    """Remove the extra top-level keys that the user has added as variables.
+
+    Such a key is allowed only if an interpolation refers to it.
+    """
     if "model" not in values:
         raise ConfigurationError(
             f"{config_name}.yaml chooses no model. Start it with the line: defaults: [{BASE}, _self_]"
@@ -181,7 +188,8 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             del values[key]
     for key in [key for key in values if key not in known]:
         if key == "hydra" or _is_referred_to(key, overrides):
-            # If `hydra` has variables that this model does not get, `check_variables` warns.
+            # `check_variables` warns if `hydra` sets environment variables that this model will not
+            # receive.
             del values[key]
         elif (key in groups() and not (CONF / key).is_dir()) or key in ("study", "profile"):
             raise ConfigurationError(
@@ -271,7 +279,7 @@ def checked_points(study: Any) -> dict[str, list[str]]:
 
 @contextmanager
 def in_point(label: str) -> Iterator[None]:
-    """Add the label of a study's point to the errors of a block."""
+    """Add the label of a study's point to any error that is raised in the block."""
     try:
         yield
     except (ConfigurationError, ValidationError) as error:

@@ -44,9 +44,11 @@ def explained_copying() -> Iterator[None]:
         if section != ENV_SET or "${" not in os.environ.get(name, ""):
             raise
         problem = f"Hydra cannot copy {name}, whose value has `${{`. Encode it, such as in Base64"
-        raise ConfigurationError(problem, key=ENV_COPY) from None  # Hydra's error shows the value
+        # `from None` hides Hydra's error, which would reveal the variable's value.
+        raise ConfigurationError(problem, key=ENV_COPY) from None
     except KeyError as error:
-        if type(error) is not KeyError:  # a subclass is about a key of the configuration
+        # A subclass of KeyError refers to a key of the configuration, not to a variable.
+        if type(error) is not KeyError:
             raise
         raise not_set(error.args[0]) from error
 
@@ -55,7 +57,7 @@ def take_variables(job: dict[str, Any]) -> dict[str, Any]:
     """Return the section `hydra` of a model's settings, if Hydra's `job` names any variable.
 
     Hydra has put the copied values into `env_set`. They are removed from `job`, so that no
-    interpolation can reach them.
+    interpolation can read them.
 
     Raises:
         ConfigurationError: a value needs one of Hydra's launchers.
@@ -76,7 +78,7 @@ def take_variables(job: dict[str, Any]) -> dict[str, Any]:
 def decides_the_process(
     key: str, unresolved: Mapping[str, Any], sections: Collection[str] = OF_THE_PROCESS
 ) -> bool:
-    """Return whether a key sets an environment variable, or a value in `sections` depends on it."""
+    """Return whether a key sets an environment variable, or affects a value in `sections`."""
     return overlap([key], [ENV_SET]) or overlap(following(texts_in(unresolved), [key]), sections)
 
 
@@ -86,7 +88,8 @@ def check_variables(
     """Warn about environment variables that will not have the effect that the user expects.
 
     Raises:
-        ConfigurationError: variables or resources are searched for, or drawn.
+        ConfigurationError: an environment variable or a resource setting is varied by a search or
+            by random draws.
     """
     if isinstance(config, ExternalExperiment):
         _refuse_chosen_later(config, unresolved)

@@ -3,8 +3,8 @@
 A *deployment* is a flow that is registered with Prefect's server (see
 `flows/services/register.py`). Prefect makes a *form* from the flow's signature and docstring, and
 may start the flow on a *schedule*. Prefect's worker then runs the flow, in the project's folder. A
-user who may submit a form is not necessarily trusted with a shell, so form values are treated as
-data: they cannot choose a program, and can choose only files that the project declares.
+user who may submit a form is not necessarily trusted with shell access, so form values are treated
+as data: they cannot choose a program, and can choose only files that the project declares.
 `flows/config/registered.py` enforces these rules.
 
     sweep.py          the forms `quickstart`, `sweep` and `compare`
@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
-        """Look up a name from the module that had this package's path in an earlier release."""
+        """Look up a name in the module that had this import path in an earlier release."""
         from quorumlab.sim_core.compat.modules import moved_member
 
         return moved_member(__name__, name)

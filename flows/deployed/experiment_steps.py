@@ -73,7 +73,9 @@ def run_from_form(overrides: list[str]) -> str:
 
 
 def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Point]]:
-    """Compose a study with the workspace and overrides of Prefect's worker, on Ray by default.
+    """Compose a study with the workspace and overrides of Prefect's worker.
+
+    The default executor is Ray.
 
     Raises:
         UserError: the configuration cannot be used.
@@ -98,7 +100,8 @@ def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[Expe
     if run_name is None or config.experiment.name is not None:
         yield config
     elif (earlier := experiment_of_earlier_try()) is not None:
-        # After an edit of the model, the results of the earlier try are kept under another name.
+        # If the model was edited before a retry, the results of the previous attempt are kept under
+        # another name.
         section = config.experiment.model_copy(update={"name": earlier, "keep_old": True})
         yield config.model_copy(update={"experiment": section})
     else:

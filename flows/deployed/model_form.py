@@ -161,7 +161,10 @@ def _fields(model: Registration) -> dict[str, FormField]:
 def _flatten(
     parameters: Mapping[str, Any], keys_kept_whole: Container[str], prefix: str = ""
 ) -> Iterator[tuple[str, Any]]:
-    """Yield the dotted keys and defaults that an override can set and JSON can hold."""
+    """Yield dotted keys with their defaults.
+
+    Only values that an override can set and that JSON can represent are included.
+    """
     for name, default in parameters.items():
         key = f"{prefix}{name}"
         if not name.replace("-", "_").isidentifier():

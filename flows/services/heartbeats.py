@@ -1,4 +1,4 @@
-"""Let Prefect's server mark flow runs of quorumlab as crashed when their process is gone.
+"""Let Prefect's server mark quorumlab's flow runs as crashed when their process has died.
 
 A killed process cannot report its end. Its flow run would stay "Running", and keep its concurrency
 slot. So each flow run sends an event every 30 seconds, and an automation on the server marks the

@@ -89,7 +89,7 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
 
 
 def _search_points(server: str, search_filter: str) -> list[dict[str, Any]]:
-    """Return the first points that match a filter, from whichever MLflow experiment has them."""
+    """Search the server's MLflow experiments, and return the first points that match a filter."""
     import httpx
 
     base_url = f"{server.rstrip('/')}/api/2.0/mlflow/"

@@ -2,13 +2,13 @@
 
 For `steps: int | None = None`, Prefect's form shows the words 'Property is type "None"' and no
 input box. For an integer without a default, the form shows an empty box, and Prefect's server still
-accepts null, so optional fields are rewritten that way. A list of choices, or a field with several
-types, keeps a tab for None, but opens on a different tab.
+accepts null. Optional fields are therefore rewritten as fields without a default. A list of
+choices, or a field with several types, keeps a tab for None, but opens on a different tab.
 
 The form `experiment` contains a whole configuration, whose defaults would select the tab for None.
 Settings that would need this tab get no field, but are still accepted in a configuration that is
-pasted as JSON. Parameters that are passed only by programs written for earlier releases get no
-field either. The flow still accepts them.
+pasted as JSON. Obsolete parameters get no field either. The flow still accepts them, because
+programs written for earlier releases may pass them.
 """
 
 from __future__ import annotations
@@ -89,7 +89,7 @@ def _is_unset(field: Schema) -> bool:
 
 
 def _simplify_field(field: Schema) -> Schema:
-    """Rewrite a field whose default is None so that it starts empty in the form."""
+    """If a field's default is None, rewrite the field so that it starts empty in the form."""
     if not _is_unset(field):
         return field
     alternatives = [alternative for alternative in field["anyOf"] if alternative != NULL]

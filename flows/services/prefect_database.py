@@ -19,7 +19,10 @@ LOG = logging.getLogger("quorumlab.experiment")
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
 SQLITE = "sqlite+aiosqlite:///"
 TEMPLATE = Path(sys.prefix) / "prefect.db"
-"""An empty database that `make` creates in advance, as Prefect's hundred migrations take 12 s."""
+"""An empty database that `make` creates in advance.
+
+Creating one takes 12 s, because Prefect applies about a hundred migrations.
+"""
 
 
 def database_of(workspace: Path) -> str:
@@ -42,12 +45,15 @@ def prepare_database(workspace: Path) -> str:
 
 
 def provide_database(database: Path) -> None:
-    """Copy the empty template database to a new workspace. Without one, Prefect creates it."""
+    """Copy the empty template database to a new workspace.
+
+    If there is no template, Prefect creates the database itself.
+    """
     template = TEMPLATE if TEMPLATE.exists() else kept_template("prefect")
     if database.exists() or not template.exists():
         return
     with (
-        suppress(OSError),  # another command was faster
+        suppress(OSError),  # another command has created the database first
         TemporaryFolder(database.parent, HIDDEN) as folder,
     ):
         copy = shutil.copyfile(template, folder / database.name)
@@ -67,7 +73,7 @@ def is_migrated(database: Path) -> bool:
 
 
 def note_migration(database: Path) -> None:
-    """Remember the revision of a SQLite file that the installed Prefect has just migrated."""
+    """Record the schema revision of a SQLite file after the installed Prefect has migrated it."""
     try:
         write_whole(_newest_revision_file(), _revision_of(database))
     except (OSError, sqlite3.Error, QuorumlabError) as error:

@@ -60,9 +60,10 @@ STOP_SECONDS = 10.0
 ANSWER_SECONDS = 10.0
 WITHOUT_BLOCKS = {
     "PREFECT_SERVER_REGISTER_BLOCKS_ON_START": "false",
-    "PREFECT_SERVER_MEMOIZE_BLOCK_AUTO_REGISTRATION": "false",  # or `up` would skip them too
+    # Otherwise Prefect would remember the blocks as registered, and `up` would skip them too.
+    "PREFECT_SERVER_MEMOIZE_BLOCK_AUTO_REGISTRATION": "false",
 }
-"""Only Prefect's UI needs the types of blocks, and registering them takes a second."""
+"""Turns off the registration of block types, which takes a second. Only the UI needs them."""
 WITHOUT_UPKEEP = {
     f"PREFECT_SERVER_SERVICES_{service}_ENABLED": "false"
     for service in (
@@ -183,7 +184,10 @@ def build_server(workspace: Path) -> None:
 
 
 def begin_server(workspace: Path) -> None:
-    """Use the workspace's running server, or let a temporary server open its database and port."""
+    """Use the workspace's server if it is running. Otherwise, open a temporary server.
+
+    The temporary server then opens its database and its port.
+    """
     if _own and _own[0].is_open:
         return
     use_services(workspace)
@@ -202,7 +206,8 @@ def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
     from prefect.settings import get_current_settings
 
     refresh_global_settings_context()  # Prefect may have been imported before
-    profile = get_current_settings().api.url  # `prefect server start` leaves one behind
+    # `prefect server start` leaves its address in the user's profile.
+    profile = get_current_settings().api.url
     if not is_temporary() or not profile:
         return
     reason = _client_failure(api_url(profile))
@@ -212,7 +217,9 @@ def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
             f"{shortened(reason, 200)}. Using a temporary one"
         )
         return
-    if not _own[0].is_used:  # otherwise Prefect's thread for events is connected to it
+    # A server that has been used must keep running, because Prefect's event thread is connected to
+    # it.
+    if not _own[0].is_used:
         _own.pop().stop()
     os.environ["PREFECT_API_URL"] = api_url(profile)
     refresh_global_settings_context()
@@ -222,8 +229,8 @@ def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
 def logged_in() -> Iterator[None]:
     """Give Prefect the temporary server's address and password, if any, inside the block.
 
-    The address and the password are kept out of the environment, which models and Ray inherit, and
-    which a notebook keeps.
+    The address and the password are not put into environment variables. Models and Ray would
+    inherit those variables, and in a notebook they would outlive the call.
     """
     from prefect.context import _temporary_global_settings_context, get_settings_context
     from prefect.settings import temporary_settings

@@ -104,7 +104,7 @@ def read_services(folder: Path) -> list[Service]:
 
 
 def _serves_another(service: Service, folder: Path) -> bool:
-    """Return whether a service was started for a workspace that still exists elsewhere."""
+    """Return whether a service belongs to a different workspace that still exists."""
     original_record = Path(service.log).parent.parent / RECORD
     try:
         return original_record.is_absolute() and not original_record.samefile(folder / RECORD)
@@ -186,7 +186,7 @@ def is_free(port: int) -> bool:
 
 
 def free_port(first: int, taken: Iterable[int] = ()) -> int:
-    """Return the first free port from `first` on that is not among `taken`.
+    """Return the lowest free port that is at least `first` and is not in `taken`.
 
     Raises:
         ServiceUnavailable: no port is free.
@@ -221,7 +221,10 @@ def program_call(argv: Sequence[str], environment: Mapping[str, str]) -> dict[st
 
 
 def stop(services: Iterable[Service]) -> None:
-    """End services and their child processes, Prefect last because the others report to it."""
+    """Stop services and their child processes.
+
+    Prefect's server is stopped last, because the other services report to it.
+    """
     all_services = list(services)
     for is_prefect in (False, True):
         group = [service for service in all_services if (service.name == PREFECT) == is_prefect]
@@ -244,7 +247,8 @@ def _processes_of(service: Service) -> set[psutil.Process]:
     processes = set() if leader is None else {leader, *leader.children(recursive=True)}
     for process in psutil.process_iter():
         with suppress(ProcessLookupError, PermissionError, psutil.Error):
-            is_member = os.getsid(process.pid) == service.pid  # but IDs are reused
+            # Session IDs are reused. If the service has died, `MARKER` must therefore match too.
+            is_member = os.getsid(process.pid) == service.pid
             if is_member and (leader or process.environ().get(MARKER) == service.log):
                 processes.add(process)
     return processes

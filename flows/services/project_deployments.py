@@ -64,7 +64,8 @@ class Deployment:
             if not entry.get(key):
                 raise ConfigurationError(f"{key}: this needs a value")
         pool = (entry.get("work_pool") or {}).get("name")
-        if pool != POOL:  # the steps of a deployment for another pool may build and push images
+        # Other pools are refused, because their deployment steps may build and push images.
+        if pool != POOL:
             raise ConfigurationError(
                 f"work_pool.name: expected {POOL}. Use `prefect deploy` for other pools"
             )
@@ -96,7 +97,7 @@ def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bo
 
 
 def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
-    """Yield the deployments in the project's prefect.yaml, and a form for each other model."""
+    """Yield the deployments in the project's prefect.yaml, and a form for each model it omits."""
     try:
         content = _read_prefect_yaml()
     except ConfigurationError as error:

@@ -1,12 +1,12 @@
-"""The Ray service of `quorumlab up`, which keeps a head node running on loopback with a token.
+"""The Ray service of `quorumlab up`: a head node that listens on localhost and needs a token.
 
     python -m quorumlab.flows.services.ray_service WORKSPACE DASHBOARD_PORT
 
 All experiments of a workspace share this Ray instance, and therefore share the CPUs. The head node
 runs in a child process, because when Ray fails, it terminates the process that started it. The
-parent then kills the remaining processes of that instance, and starts a new instance. The parent
-writes each change of state to the workspace as a `SharedRay`, from which commands read Ray's
-address, or the reason why Ray is unavailable.
+parent then kills the remaining processes of that instance, and starts a new instance. Whenever the
+state changes, the parent writes a `SharedRay` record to the workspace. From that record, commands
+read either Ray's address or the reason why Ray is unavailable.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ START_SECONDS = 120.0
 WATCH_SECONDS = 1.0
 RETRY_SECONDS = 30.0
 FIRST_TRIES = 3
-"""The number of attempts at the first start. On a busy machine, Ray's startup can time out."""
+"""How often the first start of Ray is tried. On a busy machine, Ray's startup can time out."""
 
 
 def keep_running(workspace: Path, port: int) -> None:

@@ -39,13 +39,13 @@ from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 PACKAGE = Path(__file__).parents[2]
 TEMPLATE = PACKAGE / "work_pool.json"
 AT_ONCE_ON_SHARED_RAY = 4
-"""The limit on concurrent flow runs of `sweep`, and of `study`.
+"""The limit on concurrent flow runs. It applies separately to `sweep` and to `study`.
 
 Ray limits their CPUs, but each flow run also takes memory.
 """
 OF_NETWORK = ("quickstart", "sweep", "nightly-benchmark", "hourly-canary")
 ORIGIN = "Runs the flows of the project in "
-"""Start of the work pool's description, which ends with a folder."""
+"""The prefix of the work pool's description. The path of a folder follows it."""
 
 
 def register(
@@ -61,7 +61,7 @@ def register(
 ) -> None:
     """Register the work pool and the deployments. Flows run in the current folder.
 
-    A deployment of the project that has a mistake is reported and left out.
+    If one of the project's deployments has a mistake, that deployment is reported and skipped.
 
     Raises:
         BadParameter: no server is configured, or the server has the deployments of another folder.

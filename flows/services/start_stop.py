@@ -8,8 +8,9 @@ died, and registers new deployments. The order is:
 3. Prefect's worker starts last, after Ray is ready, because it begins overdue flow runs at once.
 4. `up` waits until all services respond, and prints their addresses.
 
-If a service does not start, the services that this call has started are stopped. Only Ray may fail:
-experiments then use worker processes.
+If a service does not start, the services that this call has started are stopped. Ray is the
+exception: if it fails, the other services keep running, and experiments use worker processes
+instead.
 
 Each service runs in a separate session, so that it outlives the terminal, and `down` can find its
 child processes. Each service listens on localhost, and writes a log such as `logs/prefect.log` in
@@ -184,7 +185,8 @@ def _start_all(
     start(DASHBOARD)
     if MLFLOW not in running and (folder / DATABASE).exists():
         with console.status("opening MLflow's database"), mlflow_client(TrackingConfig(), folder):
-            pass  # opening upgrades the database and updates the workspace's path in it
+            # Opening the ledger upgrades its database, and updates the workspace path stored in it.
+            pass
     start(MLFLOW)
     _await_answer(running[PREFECT], console)
     with console.status("registering deployments"):
@@ -258,7 +260,7 @@ class Program(NamedTuple):
 def _programs(
     folder: Path, addresses: Mapping[str, str], password: str, database: str
 ) -> dict[str, Program]:
-    """Return the program of each service, for its address."""
+    """Return the `Program` of each service, configured for that service's address."""
     port = {name: address.rpartition(":")[2] for name, address in addresses.items()}
     prefect_url = addresses[PREFECT]
     server = {
@@ -277,8 +279,8 @@ def _programs(
         "PREFECT_WORKER_WEBSERVER_PORT": port[WORKER],
         "QUORUMLAB_WORKSPACE": str(folder),
     }
-    # Prefect's worker needs this folder, which is owned by the first user who ran a Prefect worker
-    # on the machine.
+    # Prefect's worker needs this folder. The folder belongs to whichever user first ran a Prefect
+    # worker on the machine.
     if not is_writable(f"{tempfile.gettempdir()}/runner_storage"):
         worker["TMPDIR"] = str(private_folder())
     start = ["quorumlab.flows.services.server_process", "--host"]

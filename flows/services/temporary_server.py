@@ -3,9 +3,9 @@
 The process immediately builds Prefect's application, which takes seconds and writes nothing. It
 opens the database and the port when the command sends a message, and exits when the command ends.
 
-Building takes as long as the trial of the model, so it starts before the settings are checked. The
-database is opened only after that check, because a command with invalid settings must not create
-any file.
+Building takes as long as the short test of the user's model, so it starts before the settings are
+checked. The database is opened only after that check, because a command with invalid settings must
+not create any file.
 """
 
 from __future__ import annotations
@@ -22,7 +22,8 @@ from quorumlab.tasks.child_process import from_parent
 
 def main() -> None:
     """Run Prefect's server until the parent process has ended."""
-    gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
+    # This makes importing the server a second faster.
+    gc.set_threshold(100_000, 20, 20)
     command, (host, port) = from_parent()
     from prefect.context import refresh_global_settings_context
 

@@ -29,7 +29,7 @@ from quorumlab.tasks.write_results import PAGE
 
 
 def unreported_metrics(outcome: Outcome, session: Session) -> Iterator[str]:
-    """Yield a warning for each metric that the user has described and no run has reported."""
+    """Yield a warning for each metric that the user has described but that no run has reported."""
     reported = metric_names(outcome.results.records)
     described = getattr(session.config, "metrics", None)
     if reported and isinstance(described, dict):
@@ -85,7 +85,10 @@ def closing_lines(outcome: Outcome) -> list[str]:
 
 
 def places_of_results(outcome: Outcome, session: Session) -> str:
-    """Return the paths of the results, and links to the services or the command to start them."""
+    """Return the paths of the results, and links to the services.
+
+    If the services are not running, the command that starts them replaces the links.
+    """
     workspace = session.workspace.folder
     lines = []
     files = {"report": PAGE} if session.config.output.tables else {"results": ""}
@@ -114,7 +117,7 @@ def places_of_results(outcome: Outcome, session: Session) -> str:
 
 
 def command_in_shell(session: Session, *arguments: str) -> str:
-    """Return a command on this workspace that works in the user's shell."""
+    """Return a command line that acts on this workspace and works in the user's shell."""
     program = Path(sys.executable).parent / "quorumlab"
     on_path = shutil.which("quorumlab")
     is_on_path = on_path is not None and Path(on_path).resolve() == program.resolve()
@@ -124,6 +127,6 @@ def command_in_shell(session: Session, *arguments: str) -> str:
 
 
 def _relative_path(path: Path) -> str:
-    """Return a path relative to the current folder, if it is inside it."""
+    """Return the path relative to the current folder, if the path lies inside that folder."""
     here = Path.cwd()
     return str(path.relative_to(here) if path.is_relative_to(here) else path)

@@ -10,7 +10,10 @@ from collections.abc import Iterator
 WORD = re.compile(
     r"`[^`]*`\S*|'[^']*'\S*|(?:quorumlab|pip|python|sbatch|scancel) .*?(?:\.(?= )|$)|\S+"
 )
-"""A command or quoted text counts as one word, so that it can be copied."""
+"""Matches a word for line wrapping.
+
+A command or a quoted string is matched as one word, so that it stays on one line for copying.
+"""
 
 
 def show_error(text: str) -> None:

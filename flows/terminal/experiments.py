@@ -83,7 +83,7 @@ def _row_cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
 
 
 def _edited_files(ledger: Ledger, experiments: list[Experiment]) -> dict[str, str]:
-    """Return, by experiment, the files changed since the previous experiment of the same model."""
+    """Map each experiment to the files that changed since the same model's previous experiment."""
     latest_by_program: dict[object, Experiment] = {}
     edits = {}
     for experiment in sorted(experiments, key=lambda experiment: experiment.created_at):

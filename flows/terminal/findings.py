@@ -39,9 +39,10 @@ NEXT_CLAIM = re.compile(r"(?<=;) |(?<=,) (?=but |and (?:most|sooner|rises|falls|
 
 
 def in_short(found: Findings) -> Findings:
-    """Shorten findings for a command's last screen: a table replaces most sentences on outcomes.
+    """Shorten findings for the final output of a command.
 
-    The first sentence is kept, and so is every sentence that has a caution or names a best point.
+    Most sentences about outcomes are replaced by a table. The first sentence is kept, and so is
+    every sentence that has a caution or names a best point.
     """
     statements = found.answer.statements
     n_claims = sum(len(NEXT_CLAIM.split(statement.claim)) for statement in statements)
@@ -185,7 +186,8 @@ def _style_statement(statement: Statement, width: int) -> Text:
     if statement.caution:
         return Text.assemble(text, ". ", (CAUTION, "yellow"), " ", for_terminal(statement.caution))
     aside = for_terminal(f"({statement.aside})")
-    if not statement.aside or not text.plain.endswith(aside.plain):  # a caller may change the claim
+    # A caller may have changed the claim, so that it no longer ends with the aside.
+    if not statement.aside or not text.plain.endswith(aside.plain):
         return text
     aside.stylize("yellow", 1, 1 + len(statement.reference))
     words = text[: -len(aside) - 1]

@@ -59,14 +59,14 @@ LINES_BELOW = 8
 LINES_OF_ERROR = 3
 """Further lines reserved for the error message if the experiment did not finish."""
 OF_TABLES = ("kept-as-text",)
-"""Codes of warnings that are not printed, because they concern only the tables that runs record.
+"""Codes of the warnings that concern only recorded tables. These warnings are not printed.
 
 The report and `results.warnings` still include these warnings.
 """
 PROVISIONAL_COST = 0.02
 """The fraction of the elapsed time that may be spent on tables of provisional means."""
 MOST_PROVISIONAL_RUNS = 100_000
-"""Experiments with more runs show no table of provisional means.
+"""The maximum number of runs for which a table of provisional means is shown.
 
 Building the table reads every run, and no worker receives a batch in the meantime.
 """
@@ -111,8 +111,8 @@ class Terminal(ProgressListener):
         """Create the progress display.
 
         Args:
-            console: Where to print. If it is not a terminal, a line is printed for every 10 % of
-                the steps.
+            console: Where to print. If it is not a terminal, a line is printed each time another 10
+                % of the steps are done.
             explains: Whether the answer includes the legend that explains ± and p.
         """
         self.console = console
@@ -230,7 +230,8 @@ class Terminal(ProgressListener):
             if run.bar is not None:
                 self.display.advance(run.bar, steps)
             tenth = 10 * self._done // self._total
-            is_shown = self.is_live or self._has_one_bar  # as bars, or as a line per round
+            # Progress may already be visible, either as bars or as one line per round.
+            is_shown = self.is_live or self._has_one_bar
             if self._tenth < tenth < 10 and not is_shown:
                 self._tenth = tenth
                 self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {self._runs_ended()}[/]")
@@ -252,15 +253,15 @@ class Terminal(ProgressListener):
                 self.console.print(f"[red]run {run_key[:12]} failed:[/] {escape(error)}")
 
     def reused(self, run_key: str) -> None:
-        """Count a run that another command has finished as ended, with all its remaining steps."""
+        """Record that another command has finished a run, and count its remaining steps as done."""
         self.committed(run_key, self._open[run_key].horizon)
         self.ended(run_key, None)
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
         """Show a table of provisional means above the bars, updated after each tenth of the runs.
 
-        The first table also waits until as many runs have ended as there are points, or half of all
-        runs if that is fewer.
+        The first table appears only after a minimum number of runs have ended. That minimum is the
+        number of points or half of all runs, whichever is smaller.
         """
         (n_needed, due) = self._next_table
         began = time.monotonic()
@@ -286,7 +287,7 @@ class Terminal(ProgressListener):
         show_warning(text, self.console)
 
     def changed(self, found: Findings, session: Session) -> None:
-        """Store how an edit changed the results, to print that below the answer.
+        """Store how an edit changed the results, to be printed later below the answer.
 
         With more than `MAX_CHANGES` changes, a command that lists them is shown instead of a table.
         """

@@ -1,10 +1,11 @@
 """The `archive` command: pack experiments with everything that others need to repeat them.
 
-`flows/archive/__init__.py` explains the contents of an archive. This module adds the calibrations
-that the experiments draw from, stages the project in a temporary folder, and writes the reports
-again from the staged ledger. The author's reports are not copied, because they may contain local
-paths or be older than the runs. A final scan of all files warns of local paths that could not be
-removed, and raises if the settings contain a password. Only then is the ZIP file written.
+`flows/archive/__init__.py` explains the contents of an archive. If an experiment draws its inputs
+from a calibration, this module adds that calibration too. It then stages the project in a temporary
+folder, and writes the reports again from the staged ledger. The author's reports are not copied,
+because they may contain local paths or be older than the runs. A final scan of all files warns of
+local paths that could not be removed, and raises if the settings contain a password. Only then is
+the ZIP file written.
 """
 
 from __future__ import annotations
@@ -54,7 +55,7 @@ def archive_experiments(
     include: Sequence[Path] = (),
     exclude: Sequence[Path] = (),
 ) -> None:
-    """Write experiments, and the calibrations that they draw from, into a new ZIP file.
+    """Write experiments into a new ZIP file, with any calibrations that supply their inputs.
 
     Args:
         folder: The workspace folder.
@@ -170,7 +171,7 @@ def _stale_posterior_warnings(
 
 
 def _check_private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
-    """Yield a warning about local paths that are part of the study, and so could not be removed.
+    """Yield a warning about local paths that could not be removed because the study needs them.
 
     Raises:
         UserError: a setting seems to contain a password.

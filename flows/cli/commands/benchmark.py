@@ -176,7 +176,7 @@ def _new_table(*titles: str) -> Table:
 
 
 def _format_number(value: float) -> str:
-    """Format a value with three digits or more, and no exponent for large ones.
+    """Format a value with at least three significant digits. Large values get no exponent.
 
     >>> _format_number(1234.5), _format_number(0.04567)
     ('1,234', '0.0457')
@@ -185,7 +185,7 @@ def _format_number(value: float) -> str:
 
 
 def show_trends(workspace: Path, names: Sequence[str], console: Console) -> None:
-    """Print the latest figures and the trend of the named cases, or of all."""
+    """Print the latest figures and the trend for the named cases, or for all if none is named."""
     rows = [row for report in history(workspace) for row in report["results"]]
     latest = {row["name"]: row for row in rows if not names or row["name"] in names}
     if not latest:

@@ -175,7 +175,8 @@ def _compare(
     changes = differences(*pairs[0])
     rows = []
     sentences = [f"Since {reference.name}: {listed(changes) or 'no file has changed'}."]
-    rule = replace(rule, alpha=rule.alpha / len(pairs))  # 95 % for all points together
+    # The confidence level of 95 % applies to all points jointly.
+    rule = replace(rule, alpha=rule.alpha / len(pairs))
     left_out = other_settings(reference.points, earlier)
     lacks_draws = reference.has_draws and not earlier[0].runs[0].drawn
     is_partial = bool(left_out) or lacks_draws

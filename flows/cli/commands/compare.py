@@ -179,7 +179,8 @@ def compare_experiments(
         question = replace(question, over_draws=False)
         notes.append("the experiments differ in their uncertain inputs, so their means are tested")
     if len(names) == 1:
-        # A single experiment's results already have every metric that it names, with their means.
+        # The results of a single experiment already contain every metric that the experiment names,
+        # along with the means.
         history = History(ledger, experiments[names[0]], results_by_name[names[0]])
         page = questions[names[0]].answer(history, question)
     else:
@@ -312,7 +313,7 @@ SIZE = re.compile(r"(?:(?P<metric>.+)=)?(?P<size>\d*\.?\d+(?:e-?\d+)?)(?P<percen
 
 
 def parse_smallest(texts: Sequence[str], relative: float = 0.05) -> SmallestEffect:
-    """Parse `--smallest-effect`: `5%` for all metrics, `f1=2%` or `f1=0.01` for one.
+    """Parse `--smallest-effect`. `5%` applies to all metrics, and `f1=2%` or `f1=0.01` to one.
 
     >>> parse_smallest(["2%", "f1=0.01"])
     SmallestEffect(relative=0.02, absolute={'f1': 0.01}, shares={})

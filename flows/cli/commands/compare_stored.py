@@ -34,8 +34,8 @@ def compare_stored(
 ) -> tuple[Report, dict[str, Any]]:
     """Print a comparison of stored experiments, and return the report and its metadata.
 
-    Two experiments with the same points are first compared point by point, and then with one
-    baseline.
+    If two experiments have the same points, they are first compared point by point. All points are
+    then compared with a single baseline.
 
     Args:
         ledger: The ledger that stores the experiments.

@@ -135,7 +135,7 @@ def fetch_dataset(dataset: Dataset, root: Path, source: str, console: Console) -
 
 
 def _download(url: str, target: Any, files: Any) -> None:
-    """Download a file. Reduce the label file to the known streams."""
+    """Download a file. If it is the label file, keep only the labels of the known streams."""
     import pooch
 
     pooch.HTTPDownloader(timeout=TIMEOUT_SECONDS)(url, target, files)

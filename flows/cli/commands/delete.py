@@ -49,8 +49,8 @@ def delete_named(
     """Delete an experiment with its files, ledger rows, checkpoints and MLflow runs.
 
     Runs shared with another experiment are kept, and so are files that the user has added or
-    edited. A process that is running the experiment loses its claims. The command can be repeated
-    after an interruption.
+    edited. If a process is still running the experiment, it loses its claims (its right to add
+    steps to the runs). The command can be repeated after an interruption.
 
     Args:
         folder: The workspace folder.
@@ -174,7 +174,7 @@ def _delete_from_mlflow(
 ) -> None:
     """Delete the experiment's MLflow runs from the server and the workspace. Warn on failure."""
     places = []
-    with suppress(ValidationError):  # written by another version
+    with suppress(ValidationError):  # the settings were written by another release
         tracking = TrackingConfig.model_validate(experiment.config.get("tracking", {}))
         places += [tracking] if tracking.kind in ("mlflow_server", "mlflow_caller") else []
     if (workspace.folder / "mlflow.db").exists():

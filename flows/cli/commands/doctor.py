@@ -138,7 +138,7 @@ def check_work() -> Iterator[CheckResult]:
 
 
 def ask_own_server() -> None:
-    """Start a Prefect server on the loopback, as `run` and `up` do, and send it a request."""
+    """Start a Prefect server on localhost, as `run` and `up` do, and send it a request."""
     with TemporaryFolder() as folder, ExitStack() as stack:
         database = folder / "prefect.db"
         provide_database(database)
@@ -259,7 +259,7 @@ def check_server(variable: str, *, is_needed: bool) -> CheckResult:
 
 
 def check_ledger(workspace: Workspace) -> Iterator[CheckResult]:
-    """Check whether the ledger answers and is complete, and whether files were left behind."""
+    """Check that the ledger is readable and complete, and look for leftover files."""
     if not workspace.has_ledger:
         yield CheckResult("ledger", "ok", f"none yet in {workspace.folder}")
         return

@@ -85,7 +85,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
 
 
 def _missing_runs(config: ExperimentConfig, plan: Plan) -> PlannedRuns:
-    """Return the runs that no experiment in the workspace has finished."""
+    """Return the planned runs that no experiment in the workspace has finished yet."""
     if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
         return plan.runs
     with opened(config.workspace) as (_, ledger):
@@ -125,7 +125,8 @@ def _model_lines(
     model = load_model(configs[first].model)
     lines = notes_on(trials[first], configs[first])
     lines += [line for point in others for line in model.notes_on(configs[point])]
-    if plan.runs[0].spec.drawn or config.comparison.deterministic:  # the seed need not matter
+    # In these cases, it is no mistake if the seed has no effect on the model.
+    if plan.runs[0].spec.drawn or config.comparison.deterministic:
         lines = [line for line in lines if line != SEED_HAS_NO_EFFECT]
     return list(dict.fromkeys(lines))
 

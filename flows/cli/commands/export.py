@@ -121,7 +121,10 @@ def _write_files(
 def _write_table(
     ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path, *, split_digests: bool
 ) -> None:
-    """Write all runs' rows up to the experiment's horizon, with run keys instead of numeric IDs."""
+    """Write the rows of all runs, up to the experiment's horizon.
+
+    Each run is identified by its run key instead of its numeric ID.
+    """
     import pyarrow as pa
     import pyarrow.parquet as pq
 

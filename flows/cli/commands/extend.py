@@ -64,7 +64,8 @@ def extended(
     """
     values = config.model_dump(mode="json")
     if keys.get("experiment.seeds"):
-        del values["experiment"]["replicates"]  # the schema counts the seeds
+        # The schema derives the number of replicates from the seeds.
+        del values["experiment"]["replicates"]
     keeps_old = continuation_of(config).starts_over_when_extended
     for key, value in {"experiment.keep_old": keeps_old, **keys}.items():
         _set_dotted_key(values, key, value)
@@ -93,7 +94,7 @@ def _set_dotted_key(values: dict[str, Any], key: str, value: Any) -> None:
 
 
 def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
-    """Return a point of a stored experiment with a longer horizon."""
+    """Return a copy of a stored point with its number of steps increased."""
     name = config.experiment.name
     values = config.model_dump(mode="json") | point.settings
     old_steps = values["simulation"]["steps"]

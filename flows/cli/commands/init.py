@@ -157,7 +157,10 @@ def _default_model_files(folder: Path, model: str) -> dict[str, str]:
 
 
 def _study_name(folder: Path, model: str) -> str:
-    """Return `example`, or the model's name if that study belongs to another model."""
+    """Return the name for the new study file, which is normally `example`.
+
+    If a study named `example` already exists for another model, return the model's name instead.
+    """
     example = folder / "conf" / "study" / f"{STUDY}.yaml"
     is_taken = example.exists() and f'/model: "{model}"'.encode() not in example.read_bytes()
     return model if is_taken else STUDY
@@ -213,7 +216,8 @@ def _study_from_last_sweep(
 ) -> str | None:
     """Return a study file that repeats the model's last finished sweep.
 
-    Return None if there is no finished sweep, or its command has keys outside `PLAIN_KEY`.
+    Return None if there is no finished sweep, or if the sweep's command has a key that does not
+    match `PLAIN_KEY`.
     """
     with chdir(folder if folder.is_dir() else "."):
         workspace = workspace_folder()
@@ -262,7 +266,10 @@ def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str
 
 
 def _binding_template_values(settings: ExternalSettings) -> dict[str, Any]:
-    """Return template values with the detected binding, as a description and as settings."""
+    """Return template values for the detected binding, which defines how the model is called.
+
+    The values contain the binding both as a description and as settings.
+    """
     binding = binding_of(settings)
     trial = binding.trial or FirstLook()
     keys: dict[str, Any] = {}
@@ -284,7 +291,9 @@ def _binding_template_values(settings: ExternalSettings) -> dict[str, Any]:
 
 
 def _first_question(defaults: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a question and two points: the defaults, and one parameter halved or toggled.
+    """Return an example question and two points to compare.
+
+    One point has the defaults. In the other, one parameter is halved or toggled.
 
     Integer parameters are tried last, because they are often sizes.
     """

@@ -62,10 +62,13 @@ from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 MAX_LISTED = 20
 MAX_STATEMENTS = 5
 MAX_IN_TABLE = 2_000
-"""More runs than this are listed as plain lines, because Rich needs a second for such a table."""
+"""The maximum number of runs in a table. Longer lists are printed as plain lines.
+
+Rich needs about a second to render a table of this size.
+"""
 STALE_SECONDS = 30.0
 FIRST_STATES = (State.FAILED, State.QUARANTINED, State.RUNNING, State.PLANNED)
-"""The order of priority among states, when only some of the runs are listed."""
+"""If only some of the runs can be listed, they are chosen by state, in this order."""
 
 
 def show_experiments(folder: Path, console: Console) -> None:
@@ -98,7 +101,7 @@ def _summary_lines(
 
 
 def _with_live_states(rows: Sequence[RunRow], activity: Activity) -> list[RunRow]:
-    """Return the runs, marking as planned any "running" run that no worker is executing.
+    """Return the runs. A "running" run that no worker is executing is reported as planned.
 
     The ledger marks all runs of a batch as running at once.
     """
@@ -178,7 +181,9 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         state = state_of(ledger, experiment)
         advice = "" if state == State.RUNNING else way_back(ledger, experiment)
         means = None if state == State.FINISHED else _provisional_means(ledger, experiment)
-        rows = ledger.runs_of(name)  # after the means, so both sets of runs are not in memory
+        # Read the runs after computing the means, so that two copies of the runs are never in
+        # memory at the same time.
+        rows = ledger.runs_of(name)
         resumes = kept_steps(
             ledger,
             [row for row in rows if not row.has_result and state != State.FINISHED],
@@ -296,7 +301,8 @@ def _validate_again(
 
     runs = finished_runs(ledger, name)
     problems = []
-    stored = find_experiment(ledger, name).config["validation"]  # plug-ins may be gone
+    # The plug-ins may have been uninstalled.
+    stored = find_experiment(ledger, name).config["validation"]
     expectations = validated(ValidationConfig, stored).expectations
     with console.status("validating") as status:
         report = validate_with_great_expectations(

@@ -6,9 +6,9 @@ allocation resumes the experiment. A job that loses a service is requeued too, p
 stored some progress first.
 
 Two rules keep a job from being requeued indefinitely. The job fails if it held the workspace's lock
-and stored nothing in a whole allocation, as when a single run without checkpoints takes longer than
-the allocation. The job also gives up after `QUORUMLAB_MAX_RESTARTS` restarts, 20 by default.
-`flows/slurm` submits jobs and monitors them.
+but stored nothing during a whole allocation. This happens, for example, if a single run has no
+checkpoints and takes longer than the allocation. The job also gives up after
+`QUORUMLAB_MAX_RESTARTS` restarts, 20 by default. `flows/slurm` submits jobs and monitors them.
 """
 
 from __future__ import annotations
@@ -52,9 +52,9 @@ from quorumlab.tasks.session import Session
 
 REPORT_SECONDS = 2.0
 LEAST_MB = 1024
-"""A job with less memory prints a warning.
+"""The amount of memory below which a job prints a warning.
 
-Four runs of a tiny function need half this amount, without Prefect.
+Even without Prefect, four runs of a tiny function need half this amount.
 """
 MORE_TIME = "Raise --time. A long run needs more time, or checkpoints"
 
@@ -94,7 +94,8 @@ class _Reporter(Terminal):
         self.record.text = ", ".join(parts)
         try:
             self.job.note(self.record)
-        except FileWriteError as error:  # this must not end the runs, or hide their error
+        except FileWriteError as error:
+            # A failure here must not stop the runs, or hide an error that they raised.
             self.warn(str(error))
 
 
@@ -149,7 +150,8 @@ def _run_until_time_limit(job: Job, reporter: _Reporter) -> bool:
             may_requeue = is_time_up or (isinstance(error, ServiceLost) and _has_advanced(reporter))
             if not may_requeue:
                 raise
-            # A job that has only waited for another host to free the workspace gets another try.
+            # If the job spent its allocation waiting for another host to release the workspace, it
+            # gets another try.
             if has_workspace and not _has_advanced(reporter):
                 raise RunFailed(
                     f"the time was up before this job stored anything. {MORE_TIME}"

@@ -99,7 +99,10 @@ def _recording(config: ExperimentConfig, plan: Plan, folder: Path) -> Iterator[N
 def _profile_user_model(
     config: ExperimentConfig, plan: Plan, folder: Path, timed: Sequence[str], console: Console
 ) -> dict[str, Any]:
-    """Profile a user's model in its interpreter. Return a benchmark report of unprofiled runs."""
+    """Profile a user's model in the model's interpreter.
+
+    Return a benchmark report, which is based on runs without a profiler.
+    """
     with subjects_of(plan, [0], config.workspace) as (subject,):
         _expect_nothing_timed(() if subject.is_python else timed)
         say_what_is_shared(subject.settings, "the profiled run", console)

@@ -8,12 +8,12 @@ A killed process cannot report that it has ended. The ledger is the source of tr
   resumed in this process. If its flow run was cancelled, the experiment is only marked as
   interrupted.
 - A flow run that is still open in Prefect is set to the state that follows from the ledger.
-- Ended runs that are missing from MLflow are published.
+- Runs that have ended but are missing from MLflow are published.
 
 `repair` then carries out each `Repair`, and all hash chains are verified at the end.
 
-`publish` starts no Prefect flow, because it must work without the model, and while another command
-extends the experiment.
+`publish` starts no Prefect flow. It must work even if the model is unavailable, or if another
+command is extending the experiment.
 """
 
 from __future__ import annotations
@@ -276,7 +276,9 @@ def _prefect_records(folder: Path) -> list[Record] | None:
     except ServiceUnavailable:
         if os.environ.get("PREFECT_API_URL"):
             raise
-        return None  # the address comes only from Prefect's profile, which `run` then ignores too
+        # The address comes only from Prefect's profile. `run` also ignores that address if the
+        # server does not answer.
+        return None
     is_own = get_current_settings().api.url == address_of(folder, PREFECT)
     return open_records(folder, is_own_server=is_own)
 

@@ -97,10 +97,10 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
 
 
 def _uses_to_compare(uses: Sequence[Use]) -> list[Use]:
-    """Return the longest result of each attempt, plus the longest use if that has no result.
+    """Return the uses to replay, which include the longest result of each attempt.
 
-    A shorter result is included too if it has tables, because the longer result's tables do not
-    contain them.
+    A shorter result is included too if it has tables, because the longer result does not contain
+    those tables. If the longest use has no result, it is also included.
     """
     results = {
         (row.id, row.horizon if descriptions(row.details) else None): (experiment, row)
@@ -121,7 +121,7 @@ def _is_damaged(ledger: Ledger, rows: Sequence[RunRow]) -> bool:
 def _prepare_replay(
     spec: RunSpec, experiment: Experiment, row: RunRow, console: Console
 ) -> RunSpec:
-    """Return the specification with which a run was simulated, but without a time limit."""
+    """Return the specification that was used to simulate a run, with the time limit removed."""
     spec = replace(spec, max_seconds=math.inf)
     if row.detail in DETAILS:
         spec = replace(spec, detail=row.detail)
@@ -155,7 +155,8 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     _show_heads(key, head, row.ledger_head, console)
     if not row.has_result:
         console.print(f"its result is not stored; {_how_to_store(experiment)}")
-    lacks_binding = has_no_binding(experiment.config)  # this release may then detect more metrics
+    # Without a stored binding, this release may detect more metrics than the original run did.
+    lacks_binding = has_no_binding(experiment.config)
     run_folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
     old = replace(
         RunContent.of_result(row.summary or {}, row.details, run_folder), head=row.ledger_head
@@ -166,7 +167,8 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
         new = replace(new, results=last.metrics)
     comparison = compare_contents(old, new, old_is_stored=True)
     agrees = comparison.is_same(Part.HEAD)
-    if not row.summary and comparison.differing(Part.RESULT):  # the head does not cover categories
+    # The head hash does not cover categorical results.
+    if not row.summary and comparison.differing(Part.RESULT):
         agrees = False
     if not agrees and (is_older or lacks_binding):
         agrees = _has_same_results(comparison, console)
@@ -234,9 +236,10 @@ def _how_to_store(experiment: Experiment) -> str:
 
 
 def find_run(ledger: Ledger, start: str) -> Use:
-    """Return the run whose key begins with `start`, in the experiment where the run is longest.
+    """Return the run whose key begins with `start`.
 
-    Experiments in which the run has ended are preferred.
+    If several experiments use the run, choose the one in which it has the most steps. Experiments
+    in which the run has ended are preferred.
 
     Raises:
         UserError: `start` matches no run, or more than one.
@@ -273,7 +276,10 @@ def _content_of(last: Segment) -> RunContent:
 
 
 def _has_same_results(comparison: RunComparison, console: Console) -> bool:
-    """Compare only the results of a run, because an earlier release may have hashed differently."""
+    """Compare a run's results but not its hashes.
+
+    An earlier release may have computed the hashes differently.
+    """
     names = [difference.name for difference in comparison.differing(Part.RESULT)]
     if comparison.is_same(Part.RESULT):
         console.print(
@@ -310,7 +316,7 @@ def _has_same_tables(
 
 
 def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console) -> None:
-    """Restore damaged tables, and deliver the outputs that the user's folder lacks."""
+    """Restore damaged tables, and deliver any outputs that are missing from the user's folder."""
     run_folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
     tables = damaged_tables(run_folder, row.details).keys() - differing_tables(
         row.details, last.details

@@ -96,7 +96,8 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     console.print(for_terminal(heading))
     say_what_is_shared(settings, "the debugger", console)
     console.print(f"paths below {loaded.checkout.top} are in that copy", style="dim", markup=False)
-    loaded.end_process()  # the model's import may hold a lock that the debugged run needs
+    # Importing the model may have acquired a lock that the debugged run needs.
+    loaded.end_process()
     loaded.checkout.reset()
     loaded.checkout.edit(request.get("edits", {}))
     exit_code = _execute(script, loaded, environment)
@@ -126,7 +127,8 @@ def _execute(script: str, loaded: LoadedModel, environment: dict[str, str]) -> i
     file = loaded.checkout.own_folder / "run.py"
     cwd = loaded.checkout.cwd
     file.write_text(script, "utf-8")
-    debugger = shutil.copy(DEBUGGER, file.parent)  # here, inspect.py shadows the stdlib's
+    # In this folder, inspect.py shadows the standard library's module.
+    debugger = shutil.copy(DEBUGGER, file.parent)
     command = [loaded.python or sys.executable, "-X", "faulthandler", debugger, str(file)]
     previous_handler = signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the debugger
     try:

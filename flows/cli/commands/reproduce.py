@@ -7,9 +7,9 @@ on this machine.
 1. `flows/archive/container.py` checks names, sizes and checksums, and unpacks the archive. A folder
    that already contains this archive is reused, and any files changed in it are listed.
 2. `_find_faults` recomputes the key and the hash chain of every run. It also compares the ledger
-   with `runs.parquet`, from which readers take the numbers. Only the run IDs and the numeric
-   columns that both have are compared, and an experiment without that file passes. The command ends
-   here if there is a fault, or with `--no-run`.
+   with `runs.parquet`, because readers take the numbers from that file. The comparison covers only
+   the run IDs and the numeric columns that exist in both. An experiment without that file passes
+   this check. The command ends here if there is a fault, or with `--no-run`.
 3. The command lists the code that it will execute, and asks for consent. The list comes from the
    ledger, because the README and the visible files may differ from the code that runs.
 4. With `--install`, `flows/archive/environment.py` builds an environment with the recorded
@@ -126,7 +126,8 @@ def reproduce_archive(
         if faults or no_run:
             return not faults
         requirements = project / UNPACKED / container.REQUIREMENTS
-        pins = environment.pins_in(requirements)  # it refuses a bad file, also without --install
+        # `pins_in` rejects an invalid file, so it is called even without --install.
+        pins = environment.pins_in(requirements)
         for line in _describe_code_to_run(ledger, experiments, pins if install else []):
             print_line(line)
         if not yes:
@@ -188,8 +189,9 @@ def _find_faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
     file = Workspace(ledger.workspace).experiment(name) / "runs.parquet"
     if not file.exists():
         return
-    # Before 0.4.0, this count included the steps that a longer experiment had added,
-    # and a run that had stored no seed showed its replicate instead.
+    # Two columns are not compared, because their meaning changed in 0.4.0. Before that release,
+    # `ledger_rows` included the steps that a longer experiment had added, and `model_seed` showed
+    # the replicate if the run had stored no seed.
     table = pd.read_parquet(file).drop(columns=["ledger_rows", "model_seed"], errors="ignore")
     if table.get("run_id", pd.Series()).tolist() != runs["run_id"].tolist():
         yield f"{name}: runs.parquet and the ledger list different runs"
@@ -206,7 +208,7 @@ def _find_faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
 def _describe_code_to_run(
     ledger: Ledger, experiments: Sequence[Experiment], pins: Sequence[str]
 ) -> Iterator[str]:
-    """Yield lines that list the code to run according to the ledger, not the README."""
+    """Yield lines that list the code to be executed, based on the ledger rather than the README."""
     yield "This runs code by the archive's author, with your rights:"
     points = [
         (experiment.name, experiment.config | p["settings"])

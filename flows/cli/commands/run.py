@@ -6,7 +6,8 @@ from, so it reads the settings from the ledger:
 1. If the experiment still belongs to a SLURM job, the job is shown or submitted again.
 2. If the overrides restore the sizes from before an unfinished extension, that extension is undone.
 3. If nothing is left to simulate, the results are reported. No Prefect flow starts, because
-   reporting must work without the model, and while another command extends the experiment.
+   reporting must work even if the model is unavailable, or if another command is extending the
+   experiment.
 4. Otherwise, the overrides are applied to the stored study (`extend.py`), which is then launched
    like a new command.
 """
@@ -177,7 +178,7 @@ def resume_experiment(
 
 
 def _resume_slurm_job(workspace: Path, name: str, keys: dict[str, Any], console: Console) -> bool:
-    """Handle an experiment whose SLURM job is active, or ended before it reached the ledger.
+    """Handle an experiment whose SLURM job is active, or ended before it wrote to the ledger.
 
     Return True if the job was shown or submitted again, so that the caller has nothing left to do.
     """
@@ -218,7 +219,7 @@ def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) 
 def _results_match_settings(
     experiment: Experiment, rows: Iterable[RunRow], config: ExperimentConfig
 ) -> bool:
-    """Return whether the runs were made with the experiment's level of detail and its files.
+    """Return whether the stored runs match the experiment's `ledger.detail` and project files.
 
     Before 0.4.0, an experiment reused stored results without checking either.
     """
@@ -234,7 +235,8 @@ def _results_match_settings(
 def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> None:
     """Print which files a user's model can still change outside its private copy.
 
-    Commands whose runs deliver no output files call this before they start a run.
+    Some commands, such as the dry run, do not deliver a run's output files to the project. These
+    commands call this function before they start a run.
 
     Args:
         settings: The model's settings. Nothing is printed unless they refer to a stored version.

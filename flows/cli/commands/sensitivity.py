@@ -28,7 +28,8 @@ def report_sensitivity(
     Args:
         folder: The workspace folder.
         name: The name of the experiment.
-        metrics: The metrics to analyse. If empty, the main metrics that are defined and vary.
+        metrics: The metrics to analyse. If empty, use those main metrics that are defined and not
+            constant.
         console: Where to print.
         as_json: Print JSON instead of text and tables.
 

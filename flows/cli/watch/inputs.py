@@ -1,13 +1,15 @@
-"""Decide which files `--watch` watches, from an experiment's settings and the files its runs used.
+"""Decide which files `--watch` watches.
 
-Until a round has produced an answer, every file of the version is watched. After that, the runs'
-records (`UsedFiles`) narrow the set, so that saving `plot.py` does not start a round. The records
-also add inputs outside the project, and paths where a run looked for a file and found none.
+The choice depends on the experiment's settings and on the files that its runs have used. Until a
+round has produced an answer, every file in the project's snapshot is watched. After that, the set
+is narrowed to the files that the runs recorded as used (`UsedFiles`), so that saving an unused file
+such as `plot.py` does not start a round. The records also add inputs outside the project, and paths
+where a run looked for a file and found none.
 
 A model's outputs must not start a round, or the rounds would never end. Delivered outputs are
-recognised by their content. But when a run writes a file directly, outside its private copy, the
-change looks the same as a save by the user. Such a file is treated as an output once it has stopped
-more than `MAX_RESTARTS` rounds in a row.
+recognised by their content. But when a run writes a file directly, outside its private copy, this
+cannot be distinguished from the user saving the file. Such a file is treated as an output once it
+has stopped more than `MAX_RESTARTS` rounds in a row.
 """
 
 from __future__ import annotations
@@ -33,7 +35,10 @@ from quorumlab.sim_core.versions.version import Version
 FILE_KEYS = ("design.path", "uncertainty.table", "calibrate.data", "traffic.path", "topology.path")
 SOURCES = (".py", ".yaml")
 MAX_RESTARTS = 2
-"""A file without a private copy is treated as an output if it stops more consecutive rounds."""
+"""The number of consecutive rounds that a file may stop before it is treated as an output.
+
+This applies only to files of which the runs have no private copy.
+"""
 
 
 class Inputs:
@@ -70,14 +75,20 @@ class Inputs:
         self.of_settings |= {project_folder() / Path(name).expanduser() for name in names if name}
 
     def read_runs(self, rows: Sequence[RunRow]) -> None:
-        """Record the files that the runs used. A run without a record may have used any file."""
+        """Record which files the runs used.
+
+        If a run has no record of its files, it may have used any file.
+        """
         used = UsedFiles.of(row.details for row in rows)
         self._run_paths = {
             path for version in self._versions for path in _paths_used_by_runs(version, used)
         }
 
     def count_restart(self, saved: Sequence[Path]) -> None:
-        """Count the saved files that stopped a round. Pass no files if the round completed."""
+        """Update, for each file, the count of consecutive rounds that it has stopped.
+
+        `saved` has the files that stopped this round. It is empty if the round completed.
+        """
         copied = {
             v.root / name for v in self._versions for name, f in v.files.items() if f.is_copied
         }
@@ -98,16 +109,17 @@ class Inputs:
 
 
 def _paths_used_by_runs(version: Version, used: UsedFiles) -> Iterator[Path]:
-    """Yield the paths at which a save could change the results of some runs."""
+    """Yield the paths where a saved file could change the results of some runs."""
     yield from (version.root / name for name in used.files_in(Contents(version)))
     yield from (absolute(name, version.start) for name in used.inputs)
-    for use in used.uses:  # a file may be added where a run has looked for one
+    # The user may create a file at a path where a run looked for one and found none.
+    for use in used.uses:
         yield from (version.root / name for name in use.trees)
         yield from (version.root / name for name in use.paths if not (version.root / name).exists())
 
 
 def plugin_files() -> set[Path]:
-    """Return the user's source files that this process has imported, and so cannot reload."""
+    """Return the user's source files that this process has imported. They cannot be reloaded."""
     modules = (m for n, m in list(sys.modules.items()) if not n.startswith(("quorumlab.", "_")))
     files = (getattr(module, "__dict__", {}).get("__file__") or "" for module in modules)
     return {Path(file) for file in files if file.endswith(".py") and is_own_file(file)}

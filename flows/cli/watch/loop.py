@@ -1,7 +1,8 @@
 """The loop of `run --watch`. Each round is an ordinary experiment, and all run in one process.
 
-A save stops a round between batches (`expect_no_save`), and not by a signal. An exception at an
-arbitrary line could leave Prefect or MLflow broken for the next round.
+When the user saves a file, the round stops before its next batch (`expect_no_save`). No signal is
+used, because a signal would raise an exception at an arbitrary line, which could leave Prefect or
+MLflow broken for the next round.
 """
 
 from __future__ import annotations
@@ -107,7 +108,7 @@ class _Round(Terminal):
 
 
 class Watch:
-    """Runs an experiment once, and again after each save."""
+    """Runs an experiment once, and again whenever the user saves a file."""
 
     def __init__(self, compose: Compose, console: Console) -> None:
         self._compose = compose
@@ -161,7 +162,11 @@ class Watch:
         )
 
     def _run_round(self) -> bool:
-        """Run the experiment. Return False if a save stopped it, and True if it ended or failed."""
+        """Run the experiment once.
+
+        Return False if the round was stopped because the user saved a file. Return True if the
+        round ended or failed.
+        """
         self._saves.begin()
         self._made.begin_round()
         forget_held()
@@ -227,7 +232,7 @@ class Watch:
 
 
 def _preparations(config: ExperimentConfig) -> list[Preparation]:
-    """Return the set-up that this process and its workers can do ahead of the next round."""
+    """Return the set-up work that this process and its workers can do before the next round."""
     if not isinstance(config, ExternalSettings):
         return []
     return [partial(expect_next_version, config), partial(import_module, External.__module__)]

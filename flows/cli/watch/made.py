@@ -25,7 +25,7 @@ LAST_KEPT = 2
 
 @dataclass
 class _Made:
-    """An experiment as its last round left it.
+    """The state of an experiment at the end of its most recent round.
 
     The timestamps identify the experiment, because they stay the same if it is renamed.
     """
@@ -38,7 +38,10 @@ class _Made:
     versions: set[str] = field(default_factory=set)
 
     def find(self) -> Experiment | None:
-        """Return the ledger row, or None if another command changed, deleted or is running it."""
+        """Return the experiment's row in the ledger.
+
+        Return None if another command has changed or deleted the experiment, or is running it.
+        """
         if not Workspace(self.workspace).has_ledger:
             return None
         with opened(self.workspace) as (_, ledger):
@@ -95,7 +98,8 @@ class MadeExperiments:
     def thin_out(self, console: Console) -> None:
         """Delete the intermediate experiments.
 
-        The latest experiment is kept, and so are the first and the last two that have an answer.
+        The latest experiment is always kept. Among the experiments that have an answer, the first
+        one and the last two are kept as well.
         """
         answered = [made for made in self._made if made.has_answer]
         kept = [self._first, *answered[-LAST_KEPT:], *self._made[-1:]]

@@ -1,8 +1,8 @@
-"""Detect the files saved since the start of a round, by polling their sizes and times.
+"""Detect the files saved since the start of a round, by polling sizes and timestamps.
 
-No library for file events is used. The files that a run reads are known only after the run, when
-their events are gone, so sizes and times must be compared anyway. Polling also works on network
-folders, and with editors that save by renaming.
+No library for file events is used. Which files a run reads is known only after the run. By then it
+is too late to receive their events, so sizes and timestamps would have to be compared anyway.
+Polling also works on network folders, and with editors that save by renaming.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class Saves:
         self._stamps: dict[Path, Stamp] = {}
         self._since = time.time_ns()
         self._listed: set[Path] = set()
-        """The watched paths whose files were all listed at the last check.
+        """The watched paths for which the last check listed every file.
 
         A new file under one of these paths counts as saved, whatever its timestamp.
         """
@@ -58,7 +58,8 @@ class Saves:
     def saved(self, ignore: Callable[[Path], bool] = lambda _: False) -> list[Path]:
         """Return the files that were saved or removed.
 
-        A change for which `ignore` returns True is not reported by later calls either.
+        If `ignore` returns True for a changed file, neither this call nor a later one reports that
+        change.
         """
         listed = dict(self._files(self._listed))
         present = dict(self._files(self._places - self._listed)) | listed
