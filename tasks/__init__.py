@@ -1,9 +1,9 @@
 """The stages of an experiment, and the services that they use.
 
-A *stage* is a plain function, and each stage has a separate module. `flows.experiment` calls the
-stages in order, and the package `prefect` wraps them as Prefect tasks. A `session.Session` gives a
-stage access to the ledger, the log and the progress display. `outcome` defines the values that one
-stage passes to the next.
+A *stage* is an ordinary Python function, and each stage has a separate module. `flows.experiment`
+calls the stages in order, and the package `prefect` wraps them as Prefect tasks. A
+`session.Session` gives a stage access to the ledger, the log and the progress display. `outcome`
+defines the values that one stage passes to the next.
 
     plan           turns points into runs, and computes the run keys
     name           looks up the experiment's name in the ledger (`history`)
@@ -15,9 +15,10 @@ stage passes to the next.
     write_results  writes tables, charts and the report (`report`)
     publish        sends the results to MLflow (`mlflow`)
 
-Results pass from `simulate` to the later stages through the ledger, not in memory. If a command is
-killed after 70 of 100 runs, repeating the command therefore goes through all stages again,
-simulates the 30 missing runs, and reports the answer for all 100.
+Results pass from `simulate` to the later stages through the ledger, not in memory. This makes an
+experiment resumable. Suppose that a command is killed after 70 of 100 runs. When the user repeats
+the command, it goes through all stages again, simulates the 30 missing runs, and reports the answer
+for all 100.
 
 `child_process` starts workers and quorumlab's other child processes, as forks if possible
 (`fork_servers`). `prepared_pool` provides child processes that call slow libraries. `monitoring`

@@ -56,7 +56,7 @@ class ChildProcess:
             shared_files: File descriptors that stay open in the child.
             on_line: Called with each line that the child prints. If None, the end of the output is
                 stored in `printed` instead.
-            is_small: Fork from the server that has imported only the libraries that workers need.
+            is_small: Use the smaller fork server, which has imported only the workers' libraries.
 
         Raises:
             OSError: the operating system cannot start the process.
@@ -157,8 +157,8 @@ def _start(
 ) -> ForkedProcess | subprocess.Popen[bytes]:
     """Start a module in a new process, as a fork if possible.
 
-    `files` holds the descriptors of the child's output, of its end of the socket, and of any other
-    files that stay open in the child.
+    `files` holds the file descriptors that the child gets: its output file, its end of the socket,
+    and any other files that stay open in the child.
     """
     if (server := fork_server(is_small=is_small)) is not None:
         order = {"module": module, "arguments": arguments, "environment": environment}

@@ -1,4 +1,4 @@
-"""Estimate the size of the tables that runs produce, and check that they fit on the disk.
+"""Estimate the size of the runs' output tables, and check that the tables fit on the disk.
 
 `tasks/register.py` calls this module if the model's runs may produce tables.
 """
@@ -31,8 +31,8 @@ ENOUGH_SECONDS = 0.5
 """Time budget for measuring the table sizes of further points.
 
 The last point is measured first, then the first point. If the user has chosen which steps to keep,
-other points follow until this time is used up. If not, even the first point is skipped once the
-time is used up.
+other points follow until this time is used up. If the user has not chosen the steps, no other
+points are measured, and the first point is measured only if there is time left.
 """
 MOST_SECONDS = 30.0
 """A point that takes longer than this to measure is left out of the estimate."""
@@ -40,7 +40,7 @@ NOTABLE_BYTES = 100e6
 
 
 def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
-    """Return a note about the table sizes of the runs to be simulated, or an empty string.
+    """Return a note on how large the tables of the given runs will be, or an empty string.
 
     Raises:
         ConfigurationError: the tables would not fit on the disk, or would exceed the size limit for
@@ -93,7 +93,7 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
 
 
 def free_bytes(config: ExperimentConfig) -> int:
-    """Return the free space on the disk of the workspace, which need not exist yet."""
+    """Return the free space on the workspace's disk. The workspace need not exist yet."""
     place = config.workspace.expanduser().absolute()
     return shutil.disk_usage(next(p for p in (place, *place.parents) if p.exists())).free
 

@@ -3,8 +3,8 @@
 A sweep starts workers, the Prefect server and several helpers. As new interpreters, each would
 spend seconds importing libraries that the driver has already imported. A fork has these libraries
 immediately. However, a fork also inherits open databases, and locks held by threads that do not
-exist in the fork. The driver starts most children when it already has databases and threads, for
-example to replace a dead worker.
+exist in the fork. Most children are needed only after the driver has opened databases and started
+threads, for example to replace a dead worker.
 
 The driver therefore imports the shared libraries and forks *before* it starts a thread, opens a
 database or loads any user code. This fork is a *fork server*: it waits, and forks again for each
@@ -66,8 +66,9 @@ def allow_forks() -> None:
 def importing_for_children(*, keeps_server: bool = True) -> Iterator[None]:
     """Start a fork server after the imports in this block, if forking is still safe.
 
-    Forking is safe if the process has only one thread, and if all packages since `allow_forks` were
-    imported inside such blocks. Any other package may be a plug-in, and thus user code.
+    Forking is safe if the process has only one thread, and if every import of a package since the
+    call to `allow_forks` took place inside an `importing_for_children` block. Any other package may
+    be a plug-in, and thus user code.
 
     Args:
         keeps_server: If False, record the block's imports as safe, but start no server.
@@ -119,7 +120,7 @@ def _start_fork_server() -> None:
 
 
 def _serve(requests: socket.socket, lifeline: int) -> NoReturn:
-    """Run the fork server's loop and, in each child that it forks, the requested module.
+    """Run the fork server's loop. Each child that the server forks runs the requested module.
 
     Neither the server nor a child may return to the driver's code.
     """
@@ -145,8 +146,8 @@ def _reset_process_state(keep: set[int]) -> None:
     _own_packages = None
     _servers.clear()
     # Objects inherited from the driver still hold their file descriptors. If the descriptors were
-    # closed, a new file could get the same number, and such an object could write to that file. So
-    # the descriptors are redirected to the null device instead.
+    # closed, a new file could get the same number, and such an object could write to that file. The
+    # descriptors are therefore redirected to the null device instead.
     null_fd = os.open(os.devnull, os.O_RDWR)
     for file in {int(path.name) for path in Path("/proc/self/fd").iterdir()} - keep - {null_fd}:
         if os.path.lexists(f"/proc/self/fd/{file}"):  # skip the descriptor used to list the folder

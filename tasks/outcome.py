@@ -25,7 +25,7 @@ class SimulationEffort:
     """A description of where the runs were executed, such as "2 Ray workers"."""
     batches: tuple[BatchExecution, ...] = ()
     adjustments: tuple[dict[str, Any], ...] = ()
-    """The changes to the number and size of batches that resource shortages caused."""
+    """How the number and size of batches were adjusted in response to resource shortages."""
     queue: QueueCounts = field(default_factory=QueueCounts)
 
     @property

@@ -21,7 +21,7 @@ from quorumlab.sim_core.runs.slices import settings_of_point
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 
 NOTICED_SECONDS = 1.0
-"""A certain timeout is refused in advance only if the run would take longer than this.
+"""A run that is certain to time out is rejected in advance only if it takes longer than this.
 
 A shorter run simply starts, and reports its timeout soon enough.
 """
@@ -58,7 +58,7 @@ def plan_experiment(
 def renewed(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, Sequence[Point]]:
-    """Update the model settings of an experiment that an earlier release has stored.
+    """Bring an experiment's model settings up to date, if an earlier release has stored them.
 
     Return the configuration and points unchanged if their settings are already current.
     """

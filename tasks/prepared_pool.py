@@ -31,7 +31,7 @@ from quorumlab.tasks.fork_servers import fork_server
 
 LOG = logging.getLogger("quorumlab.experiment")
 NICE = 5
-"""The helpers' nice value, which gives a run three times as much CPU time as a helper.
+"""The helpers' nice value. With it, a run gets three times as much CPU time as a helper gets.
 
 With an even lower priority, other programs could starve the helpers.
 """

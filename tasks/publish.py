@@ -52,7 +52,8 @@ def publish(
         outcome: The results to publish.
         made: The files that `write_results` has generated.
         again: Contact MLflow even if the ledger records that everything is published.
-        publisher: The handle of a background publisher. If None, this function publishes itself.
+        publisher: The handle of a background publisher. If None, the results are published from
+            this process.
     """
     if session.config.tracking.kind == "off":
         made.note()
@@ -61,7 +62,7 @@ def publish(
     if not _is_ready_to_publish(outcome):
         # Another command is extending the experiment or repeating a run, and will publish.
         return outcome
-    # The caller's MLflow run is a new one each time.
+    # The calling program starts a new MLflow run each time, so the results must be published again.
     again = again or session.config.tracking.kind == "mlflow_caller"
     if not (again or publisher) and made.are_current() and all(r.published for r in ended):
         run_ids = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}

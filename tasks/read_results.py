@@ -49,8 +49,8 @@ def read_results(
         "quarantined": states.count(State.QUARANTINED),
     }
     is_valid = report is None or report.success or session.config.validation.mode != "strict"
-    # In a calibration, a failed run also counts as a result: it shows that its parameter values are
-    # impossible.
+    # In a calibration, a failed run is also a valid result, because it shows that its parameter
+    # values are impossible.
     n_good = counts["finished"] + (0 if method.traits.is_sample else counts["failed"])
     all_have_results = n_good + counts["quarantined"] == len(states) and (
         experiment.state == State.FINISHED

@@ -67,7 +67,7 @@ def register(session: Session, plan: Plan) -> Plan:
         use = use_of_name(ledger, plan, config, may_start_over=False)
     existing = use.existing
     plan = use.plan
-    # MLflow also identifies failed runs by this time.
+    # The experiment's creation time is also used to identify its failed runs in MLflow.
     began = existing.created_at if existing else None
     if use.way == Way.REPLACE:
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))
@@ -96,7 +96,8 @@ def _await_turn(session: Session) -> None:
         if session.presence.take_turn():
             return
         if n_refusals == 1:
-            # The first refusal may be due to a command that is only checking the lock.
+            # The first attempt to take the lock may fail merely because another command is checking
+            # whether the lock is held.
             session.note(f"waiting for the other command that is running {session.name}")
         time.sleep(TURN_POLL_SECONDS)
 
@@ -104,7 +105,7 @@ def _await_turn(session: Session) -> None:
 def _save_previous_result(session: Session, existing: Experiment, plan: Plan) -> None:
     """Save the result of an ended experiment, so that an extension can be undone.
 
-    A failed extension does not replace the result that was saved before it.
+    If an earlier extension has failed, the result that was saved before that extension is kept.
     """
     ledger = session.ledger
     detail = existing.config.get("ledger", {}).get("detail")

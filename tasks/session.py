@@ -97,7 +97,7 @@ class ProgressListener:
         """Called, before `compared`, with a comparison of the results before and after an edit."""
 
     def compared(self, outcome: Outcome) -> None:
-        """Called when the results are validated and compared, before charts and publishing."""
+        """Called after validation and comparison, before drawing charts and publishing."""
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Called when the experiment has ended."""
@@ -120,7 +120,7 @@ class Session:
     """Returns the seconds since the session was opened."""
     presence: Presence
     as_submitted: Mapping[str, Any] = field(default_factory=dict)
-    """The original values of the configuration sections that a SLURM job has adapted to its nodes.
+    """The configuration sections as submitted, before a SLURM job adapted them to its nodes.
 
     The ledger stores these values, such as `executor=slurm`. Otherwise `resume` would start the
     workers on the login host.

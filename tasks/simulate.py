@@ -68,9 +68,9 @@ from quorumlab.tasks.session import Session
 
 POLL_SECONDS = 1.0
 SHARED_POLL_SECONDS = 0.25
-"""Time between two checks of the runs shared with other commands, while no batch is running."""
+"""How often to poll the runs that other commands are simulating, while no batch is running."""
 STOP_SECONDS = 10.0
-"""Time for stopped batches to commit their steps and to release their runs."""
+"""How long to wait for stopped batches to commit their steps and release their runs."""
 
 
 def simulate(
@@ -79,10 +79,10 @@ def simulate(
     orchestrator: Orchestrator | None = None,
     search: object = None,
 ) -> SimulationEffort:
-    """Execute the runs of a registered plan that have no result, and return the work done.
+    """Execute those runs in a registered plan that have no result, and return the work done.
 
-    Runs are executed in the rounds that the study's method requests. If no run is missing, no
-    executor starts.
+    The study's method requests the runs in one or more rounds. If no run is missing, no executor
+    starts.
 
     Args:
         session: The experiment's session.
@@ -119,8 +119,8 @@ def simulate(
                     executor = _start_executor(session, round_plan, needs, stack)
                     stack.callback(stages.close)
                     dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
-                # A search expects some points to fail, and a repeated command must get past the
-                # runs that failed the first time. See `execution/early_failure.py`.
+                # A search expects some points to fail, and a repeated command must not stop again
+                # at the runs that failed the first time. See `execution/early_failure.py`.
                 explores = method_of(session.config).traits.explores
                 may_give_up = not explores and stored.is_untouched
                 description = f"simulating {len(missing)} more runs" if executed else "simulating"
@@ -191,7 +191,7 @@ class _Dispatcher:
         self._shown_at = time.monotonic()
         self._has_later_rounds = False
         self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
-        """Whether it depends on each round's results if another round follows."""
+        """Whether the number of rounds is unknown in advance, because it depends on the results."""
         self._asked_before = plan.asked_before
         self._followers = Followers(session)
         self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
@@ -307,7 +307,7 @@ class _Dispatcher:
                     done = _result_of(future)
                     self._executions |= done
                     self._followers.ended(done, context.errors)
-                    waiting.release(done)  # even if a run has stored no warm-up
+                    waiting.release(done)  # this includes runs that have stored no warm-up
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session, self._asked_before)

@@ -6,7 +6,7 @@ different horizon or a different mode.
 
 A broken hash chain is treated differently. It means that the stored rows are *damaged*: they differ
 from the rows that the run committed, whichever experiment reads them. Damage is therefore marked on
-the attempt itself, and no experiment counts or reuses the result until `quorumlab replay` has
+the attempt itself, and no experiment includes or reuses the result until `quorumlab replay` has
 restored it.
 
 `validation/__init__.py` describes the checks.
@@ -68,7 +68,7 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
 
 
 def try_new_expectations(session: Session, existing: Experiment) -> None:
-    """Reject new expectations that cannot be checked.
+    """Raise an error if the user's new expectations cannot be evaluated.
 
     Call this before the new expectations replace those of a finished experiment.
 

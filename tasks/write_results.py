@@ -2,8 +2,8 @@
 
 Each file and each data set is written atomically. `summary.json` indicates that all other files are
 complete, so it is written last. If the experiment's runs have changed, the old summary and tables
-are removed first. A killed command therefore leaves either a summary with all its files, or no
-summary. It never leaves tables from two different results side by side.
+are removed first. After a command is killed, the folder therefore contains either a summary with
+all its files, or no summary. It never contains a mix of tables from two different results.
 """
 
 from __future__ import annotations
@@ -78,8 +78,8 @@ def write_results(
 ) -> GeneratedFiles:
     """Write the files of an experiment: summary, tables, plots, pages.
 
-    Tables, plots and the report are skipped if they are up to date. Call `note` on the result
-    after publishing the new files.
+    Tables, plots and the report are skipped if they are up to date. After publishing the new files,
+    call `GeneratedFiles.note` on the returned object.
     """
     with (
         session.stage("write", "writing results"),
@@ -107,7 +107,10 @@ def write_results(
 
 
 def _run_fingerprint(run: RunRecord) -> list[Any]:
-    """Return the values of a run on which the files depend. The ledger head covers the steps."""
+    """Return those values of a run that affect the result files.
+
+    The steps are represented by the run's ledger head, which is a hash of them.
+    """
     rows = run.ledger_head, run.ledger_rows
     return [run.run_id, run.state, run.horizon, *rows, as_dict(run.metrics), run.error, run.attempt]
 
@@ -123,7 +126,7 @@ def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
 
 
 def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
-    """Return whether the folder's summary describes other runs than the outcome has.
+    """Return whether the runs in the folder's summary differ from the runs in the outcome.
 
     Return False if there is no readable summary.
     """

@@ -54,14 +54,16 @@ class BatchContext:
         self.errors: dict[str, str] = {}
         """The error message of each failed run, by run key."""
         self.deliverable: deque[tuple[str, int, int]] = deque()
-        """The key, horizon and attempt of each run with a stored result and outputs to deliver.
+        """The runs whose result is stored and whose outputs still have to be delivered.
+
+        Each entry holds the run's key, horizon and attempt.
         """
         self.workload = workload or Workload()
         self.unfinished = UnfinishedRuns(session)
         self.returned: deque[RunSpec] = deque()
         """Runs that were queued behind a slow run, and need another batch."""
         self.warm_ups: WarmUps | None = None
-        """The stored warm-ups, if runs of this round can start from the warm-ups of other runs."""
+        """The stored warm-ups, or None if no run in this round can use another run's warm-up."""
         self.followers: Followers | None = None
         """Decides which runs may start from a stored warm-up.
 

@@ -1,8 +1,8 @@
 """Store the results that a worker sends for a batch in the workspace and the ledger.
 
-A worker stores nothing itself. It sends segments, and before a segment it sends the parts of any
-large checkpoint or file that belongs to the segment. The batch's thread in the driver handles each
-segment in these steps:
+A worker stores nothing itself. It sends its results as segments. If a segment has a large
+checkpoint or file, the worker sends that data in parts, ahead of the segment. The batch's thread in
+the driver handles each segment in these steps:
 
 1. If the run has started from the warm-up of another run, a copy of the warm-up's steps is written
    first.
@@ -54,7 +54,7 @@ class BatchSegments:
         self.done: dict[str, Execution] = {}
         """The committed progress of each run, by run key."""
         self.senders: dict[str, Sender] = {}
-        """The attempt and epoch of the claim with which each run was sent to the current worker."""
+        """For each run, its claim's attempt and epoch when it was sent to the current worker."""
         self._index = batch.index
         self._context = context
         self._specs = {spec.run_key: spec for spec in batch.specs}
@@ -70,7 +70,8 @@ class BatchSegments:
         self._borrowed_warm_ups: dict[str, Segment] = {}
         """The warm-up steps of each follower, by run key.
 
-        They are written only after the follower's first segment shows that it could start there.
+        The steps are written only after the follower's first segment shows that the follower was
+        able to start from the warm-up.
         """
 
     def begin_try(self, claims: Sequence[Claim]) -> None:
@@ -131,7 +132,10 @@ class BatchSegments:
         self._commit(segment, spec)
 
     def _with_refusal_warnings(self, last: Segment, spec: RunSpec) -> Segment:
-        """Add the reason why no warm-up was shared to the run's warnings, for all reports."""
+        """If sharing the warm-up was refused, add the reason to the run's warnings.
+
+        All reports then show the reason.
+        """
         refusal = self._context.followers.refusal(spec) if self._context.followers else None
         if refusal is None:
             return last
@@ -183,7 +187,8 @@ class BatchSegments:
             written.set_result(None)
         self._pending.append((written, segment))
         if segment.next_step == claim.warm_up_end:
-            # Of a run's segments in one transaction, only the last keeps its checkpoint.
+            # If one transaction contains several segments of a run, only the last segment keeps its
+            # checkpoint.
             self.await_written()
         self.count_written()
 

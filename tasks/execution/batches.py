@@ -1,9 +1,10 @@
 """Batches of runs, and limits on their number and size. Results do not depend on these limits.
 
 Every 10 seconds, `Adaptation` checks the memory usage, the CPU usage of other programs, and the
-ledger's speed. If a resource is short, it allows one batch fewer in flight, and halves the maximum
-batch size. From the third consecutive check without a shortage, each check undoes one such
-reduction. `schedule` decides which runs go into a batch.
+ledger's speed. If a resource is scarce, it lowers the maximum number of batches in flight by one,
+and halves the maximum batch size. The third check in a row that finds no shortage undoes one such
+reduction, and so does each further check without a shortage. `schedule` decides which runs go into
+a batch.
 """
 
 from __future__ import annotations
@@ -19,12 +20,12 @@ from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS, ResourceUsage
 
 CHECK_SECONDS = 10.0
 LIMITS = AlertsConfig(memory_percent=80, cpu_percent=70, response_seconds=0.4)
-"""Limits below the alert limits, so that the load is reduced before an alert is raised.
+"""Thresholds for reducing the load. They are lower than those for alerts, so they act first.
 
 The CPU limit applies only to other programs.
 """
 CALM_CHECKS = 3
-"""The number of consecutive checks without a shortage after which the limits rise again."""
+"""How many checks in a row must find no shortage before the limits rise again."""
 
 
 class Batch:
@@ -36,7 +37,7 @@ class Batch:
     def __init__(
         self, index: int, specs: Sequence[RunSpec], witness: RunSpec | None = None
     ) -> None:
-        """Create a batch. With a `witness`, it has no runs and checks a saved warm-up instead.
+        """Create a batch. If `witness` is given, the batch has no runs and checks a warm-up.
 
         See `check_warm_up`.
         """
@@ -76,7 +77,7 @@ class Adaptation:
         self._began = self._checked_at = clock()
         self._n_calm_checks = 0
         self.report: list[dict[str, Any]] = []
-        """All adjustments, oldest first. Their `seconds` count from the start of simulation."""
+        """All adjustments, oldest first. `seconds` is the time since the simulation began."""
 
     def allow(self, in_flight: int) -> None:
         """Set how many batches the executor can accept, which changes with a cluster's size."""

@@ -1,4 +1,4 @@
-"""Check a saved warm-up: repeat a run from the warm-up, and compare with the run from step 0.
+"""Check that a run gives the same results from a saved warm-up as it does from step 0.
 
 A checkpoint is a copy of live objects, and it is impossible to list all the state that such a copy
 can lose. The result is therefore checked instead. The *witness* is a run of the experiment that was
@@ -8,16 +8,17 @@ simulated from step 0 without interruption, so its stored result does not depend
 1. The witness starts from the saved warm-up, exactly as a follower does. All its steps, results and
    tables must equal the stored ones.
 2. The witness starts from the warm-up again, but without its intervention. If the results stay the
-   same, the policy has no effect, and the first comparison says little about policies that do have
-   an effect.
+   same, the witness's policy has no effect. The first comparison is then weak evidence that the
+   warm-up is valid for policies that do have an effect.
 
 For example, a model keeps a list of baseline prices, and in the copy this list has wrongly become
 linked to the current prices. A price cap of 2,000 changes no price, so the repeated run agrees with
 the stored run, and step 2 shows that this proves nothing. A cap of 1,000 also lowers the baseline
 prices, and step 1 finds the difference.
 
-No result or output of these two runs is stored or delivered. They simulate only the steps after the
-warm-up. `followers.py` chooses the witness, and acts on the verdict.
+The results and outputs of these two repetitions are neither stored nor delivered. Each repetition
+simulates only the steps after the warm-up. `followers.py` chooses the witness, and acts on the
+verdict.
 """
 
 from __future__ import annotations
@@ -135,8 +136,8 @@ def _has_effect(spec: RunSpec, checkpoint: bytes, run: RunContent, context: Batc
         control = _repeat_with_retries(control_spec, checkpoint, context).content
     except _RepeatFailed:  # with its intervention, the run does not fail
         return True
-    # A model may report the very attribute that the intervention has set. That does not count as an
-    # effect.
+    # A model may report the very attribute that the intervention has set. A difference in that
+    # attribute is not treated as an effect.
     set_values = list(_intervention_values(getattr(spec.config, INTERVENTION)))
     echoes = {name for name, value in run.results.items() if value in set_values}
     differences = compare_contents(replace(control, head=None), run).differences

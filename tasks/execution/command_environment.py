@@ -35,7 +35,7 @@ CONNECTION = ("RAY_AUTH_", "RAY_ADDRESS", "RAY_JOB_", "RAY_NODE_", "RAY_RAYLET_"
 A worker never takes these variables from the command.
 """
 LIMITS = ("RLIMIT_STACK", "RLIMIT_CORE", "RLIMIT_FSIZE", "RLIMIT_CPU", "RLIMIT_DATA", "RLIMIT_AS")
-"""The `ulimit` limits that are passed on to a model. The limit on open files stays Ray's."""
+"""The `ulimit` limits that are passed on to a model. Ray's limit on open files is kept."""
 
 
 def offer(path: Path, variables: Mapping[str, str], nice: int) -> None:

@@ -64,8 +64,8 @@ def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: b
         ledger: The workspace's ledger.
         name: The experiment's name.
         delivery: The command's delivery.
-        is_last: Whether no further runs will follow. If False, outputs that later runs need stay
-            pending (see `Delivery.deliver`).
+        is_last: Whether no further runs will follow. If False, an output stays pending if later
+            runs need it (see `Delivery.deliver`).
 
     Raises:
         FileWriteError: the disk is full.

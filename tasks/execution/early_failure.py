@@ -7,9 +7,9 @@ the schedule. Otherwise they remain in the state `planned`.
 
 `simulate` in `tasks/simulate.py` enables this for a round if both of these conditions hold:
 
-- No run of the round has begun or has a result. A second command therefore tries all runs. If it
-  stopped early too, the same first runs would fail again, and the user could never reach the other
-  runs.
+- No run of the round has begun or has a result. If the user repeats the command, it therefore tries
+  all runs. If the repeated command stopped early too, the same first runs would fail again, and the
+  user could never reach the other runs.
 - The study does not choose the parameter values itself (`Traits.explores`). A search or a
   calibration expects the model to fail for some values, so failures at its first points say nothing
   about later points.
@@ -28,7 +28,7 @@ FIRST_RUNS = 10
 
 
 class EarlyFailure:
-    """Holds back all but the first runs of each point while all runs fail with the same error."""
+    """Schedules only the first runs of each point, as long as every run fails in the same way."""
 
     def __init__(self, points: Sequence[Sequence[RunSpec]]) -> None:
         """Create the check for a round. `points` holds the round's runs, grouped by point."""
@@ -42,7 +42,7 @@ class EarlyFailure:
 
         Args:
             waiting: The schedule.
-            errors: The error of each run of the batch by run key, or None if the run has succeeded.
+            errors: Maps the key of each run in the batch to its error, or to None on success.
         """
         is_first = not self._outcomes
         self._outcomes |= {error and error.partition("\n")[0] for error in errors.values()}

@@ -78,7 +78,7 @@ class Executor(ABC):
     ) -> Iterator[Item]:
         """Like `execute`, but also yield the worker's heartbeats, if it sends any.
 
-        A heartbeat may list runs that the worker gives back without executing them.
+        A heartbeat may list runs that the worker returns to the driver without executing them.
         """
         return self.execute(jobs, placed)
 

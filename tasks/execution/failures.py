@@ -20,7 +20,10 @@ MAX_TOLD = 10
 
 
 class BatchHasFailures(Exception):
-    """Carries the result of a batch with failed runs, so that an orchestrator marks it failed."""
+    """Raised so that the orchestrator marks a batch as failed if any of its runs has failed.
+
+    The exception carries the batch's result.
+    """
 
     def __init__(self, done: dict[str, Execution]) -> None:
         super().__init__("a batch has failed runs")

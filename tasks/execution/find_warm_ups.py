@@ -50,7 +50,7 @@ class WarmUps:
     """
 
     def __init__(self, session: Session, model: Model) -> None:
-        """Read the attempts of a model that have a checkpoint."""
+        """Read the model's attempts from the ledger, and index those that have a checkpoint."""
         self._session = session
         self._model = StoredWarmUps.of(model)
         self._leaders = defaultdict[str, dict[int, _Leader]](dict)
@@ -99,8 +99,8 @@ class WarmUps:
 
         Args:
             spec: The run.
-            may_be_its_own: Whether a warm-up that this same run has stored may be used. A run that
-                is simulated again, for whatever reason, must not use it.
+            may_be_its_own: Whether the run may use a warm-up that it has stored itself. This must
+                be False if the run is being simulated again, for whatever reason.
         """
         for leader, checkpoint, state in self._usable_checkpoints(
             spec, may_be_its_own=may_be_its_own

@@ -17,13 +17,14 @@ For example, with `intervention.tax=0,0.01,0.05` and five seeds:
 
 If there is no leader, because an earlier experiment has stored the warm-ups, one follower is
 simulated from step 0 to serve as the witness. If the witness's policy had no effect, a follower
-with a different policy is simulated from step 0 as the next witness. A check without an effect
-releases no run, because the same policy may have an effect with another seed or parameter value.
-After `MOST_TRIES` checks without a confirmation, all runs start at step 0.
+with a different policy is simulated from step 0 as the next witness. The other followers keep
+waiting, even those with the policy that had no effect, because that policy may have an effect with
+another seed or parameter value. After `MOST_TRIES` checks without a confirmation, all runs start at
+step 0.
 
-A short warm-up says little about a longer one, in which the model has accumulated more state, and
-lost state may affect the results only many steps later. A confirmation therefore does not cover
-runs with a later intervention or with more steps.
+A confirmation does not cover runs that have a later intervention or more steps than the witness.
+During a longer warm-up, the model accumulates more state that a copy could lose. Also, lost state
+may affect the results only many steps later.
 
 Runs that would resume from their own checkpoints are held back too, because a checkpoint is the
 same kind of copy as a saved warm-up. One of these runs may have to restart at step 0 to serve as
@@ -31,8 +32,9 @@ the witness. If a command has ended before its witness finished, the next comman
 resume. Otherwise a time limit that is shorter than one run would prevent all progress.
 
 The verdict is stored in the workspace. A confirmation applies to the experiment, so resuming the
-experiment does not repeat the check. A difference applies to this version of the model: from then
-on, its runs with an intervention neither save checkpoints nor resume from them.
+experiment does not repeat the check. If the check finds a difference, the verdict applies to this
+version of the model. From then on, if a run of this version has an intervention, it neither saves
+checkpoints nor resumes from them.
 """
 
 from __future__ import annotations
@@ -62,7 +64,7 @@ MOST_TRIES = 3
 Each check may take as long as a whole run, while the other followers wait.
 """
 ENOUGH_ENDED = 10
-"""If the model ends all runs early, the witness is the longest of this many runs.
+"""How many runs to wait for if the model ends all runs early. The longest becomes the witness.
 
 The followers wait until these runs have ended.
 """
@@ -112,7 +114,7 @@ class _Trust:
     refusal: Verdict | None = None
     n_tries: int = 0
     agreed: set[str] = field(default_factory=set)
-    """The policies whose repeated runs matched the stored runs, but showed no effect."""
+    """The policies that had no effect in a check, although the repeated run matched."""
     held: list[RunSpec] = field(default_factory=list)
     expected: dict[str, RunSpec] = field(default_factory=dict)
     """The runs that were released to start at step 0 and have not ended yet, by run key."""
@@ -145,7 +147,10 @@ class _Trust:
         return not self.is_decided(spec) and not (self.agreed and _policy_key(spec) in self.agreed)
 
     def farthest(self, specs: Iterable[RunSpec]) -> _Reach:
-        """Return the latest unchecked intervention step of these runs, with its longest horizon."""
+        """Return the latest intervention step among the runs that still need a check.
+
+        The result also holds the longest horizon among the runs with that intervention step.
+        """
         return max(map(_Reach.of, filter(self.is_untried, specs)), default=NOTHING)
 
 
@@ -283,14 +288,14 @@ class Followers:
     def starts_over(self, spec: RunSpec) -> bool:
         """Return whether a run must ignore its checkpoints in order to become a witness.
 
-        This returns True only once each time that the run is chosen.
+        After a run is chosen as a witness, only the first call for that run returns True.
         """
         is_chosen = spec.run_key in self._starting_over
         self._starting_over.discard(spec.run_key)
         return is_chosen
 
     def refusal(self, spec: RunSpec) -> Verdict | None:
-        """Return the verdict that forbids this model's runs to use saved warm-ups, if any."""
+        """If a verdict forbids this model to use saved warm-ups, return that verdict."""
         return self._trust_of(spec).refusal
 
     def _act_on(self, witness: RunSpec, verdict: Verdict) -> list[RunSpec]:

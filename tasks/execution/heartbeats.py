@@ -28,7 +28,8 @@ HEARTBEAT_SECONDS = 1.0
 def watch_of(jobs: Sequence[Job]) -> Watch:
     """Return the `Watch` for a batch.
 
-    Runs that share steps with other runs, or that are profiled, are never returned to the driver.
+    A worker can return runs to the driver without executing them. It never does so for a run that
+    shares steps with other runs, or that is profiled.
     """
     groups = prefix_batches([spec for spec, _ in jobs if spec.profile == "off"])
     return Watch(group[0].run_key for group in groups if len(group) == 1)

@@ -1,8 +1,8 @@
 """Suggest `isolation=none`, once, if it would save more than a quarter of the runs' time.
 
-The isolation time of a run lasts from the request until the model is called. A worker's first runs
-also wait for imports, which `isolation=none` would not avoid. The estimate therefore uses the
-median of the latest runs for all runs.
+The isolation time of a run is the time between requesting the run and calling the model. A worker's
+first runs also wait for imports, which `isolation=none` would not avoid. The estimate therefore
+assumes that every run has the median isolation time of the most recent runs.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from collections.abc import Callable
 from quorumlab.sim_core.runs.simulate import Resources
 
 NOTABLE_SECONDS = 20.0
-"""The time, summed over all workers, below which the cost is not worth a note."""
+"""No note is shown if isolation costs fewer seconds than this, summed over all workers."""
 NOTABLE_SHARE = 0.25
 N_LATEST = 25
 
 
 class IsolationCost:
-    """Compares the time that runs spend on isolation with their remaining time. Thread-safe."""
+    """Compares the isolation time of runs with the rest of their duration. Thread-safe."""
 
     def __init__(self, note: Callable[[str], None]) -> None:
         self._note = note

@@ -3,9 +3,10 @@
 That Ray instance lets the experiments of a workspace share the CPUs. However, connecting to it
 takes seconds, and each Ray worker imports the model's libraries separately, which can take longer
 than a small sweep. The duration of a sweep is not known in advance. An experiment that is alone in
-its workspace therefore starts immediately, in forks of the driver. It moves to Ray when it has run
-for so long that the time to connect matters little, or as soon as another experiment needs the CPUs
-too. Batches that have already started stay in their worker processes.
+its workspace therefore starts immediately, in forks of the driver. It moves to Ray as soon as
+another experiment needs the CPUs too. It also moves once it has run for so long that the time
+needed to connect is small in comparison. Batches that have already started stay in their worker
+processes.
 
 For example, a sweep of 75 quick runs never connects to Ray. A sweep that takes an hour connects
 after half a minute.

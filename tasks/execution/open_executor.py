@@ -142,7 +142,7 @@ def _joining_late(
 def worth_starting(
     config: ExecutorConfig, size: int, workspace: Path | None = None
 ) -> ExecutorConfig:
-    """Return the settings with the executor kind that is worth starting: Ray or processes.
+    """Decide whether Ray is worth starting, and return the settings with the chosen executor.
 
     Args:
         config: The executor settings.
@@ -194,7 +194,10 @@ def _min_nodes(config: ExecutorConfig) -> int:
 
 
 def _fitting(config: ExecutorConfig, needs: Needs) -> ExecutorConfig:
-    """Set `num_cpus` to the number of smallest runs that fit on this machine, at least one."""
+    """Return the settings with `num_cpus` set to how many runs fit on this machine at once.
+
+    The number is based on the runs with the smallest requirements, and is at least one.
+    """
     if needs.cpus == 1 and needs.memory_mb is None:
         return config
     n_runs = needs.runs_at_once(config.num_cpus or usable_processors(), usable_memory_mb())

@@ -76,7 +76,10 @@ class Worker(ChildProcess):
 
 
 class _Spares:
-    """Workers that are started in advance for the next experiment, as many as the last one used."""
+    """Workers that are started in advance for the next experiment.
+
+    As many workers are started as the previous experiment used.
+    """
 
     def __init__(self) -> None:
         self.ready: list[Worker] = []

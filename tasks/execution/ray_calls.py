@@ -84,7 +84,9 @@ class RayCalls:
         return manager()
 
     def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:
-        """Run `simulate_runs` as a task and yield its items, or `b""` after each idle second.
+        """Run `simulate_runs` as a task, and yield its items.
+
+        After each second in which no item has arrived, yield `b""`.
 
         If the caller stops iterating early, the task's worker is killed.
 
@@ -112,7 +114,7 @@ class RayCalls:
                 self._streams.discard(stream)
 
     def demand(self, n_tasks: int, options: Options) -> None:
-        """Keep `n_tasks` empty tasks pending, which only a newly added node may execute.
+        """Keep `n_tasks` empty tasks pending. Only a newly added node may execute them.
 
         These placeholders take no resources from real tasks. Unlike requests made with
         `request_resources`, the placeholders of several commands add up, and they disappear when

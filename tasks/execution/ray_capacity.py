@@ -51,7 +51,9 @@ class Capacity:
             self._waiting_since = None
 
     def check(self, nodes: Nodes) -> None:
-        """Check that some node is large enough for a run, even if it is busy. Warn once if not.
+        """Check that the cluster has a node that is large enough for a run, and warn once if not.
+
+        It does not matter whether the node is busy.
 
         Raises:
             ServiceUnavailable: no such node is expected to join, or none has joined in time.

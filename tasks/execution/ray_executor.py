@@ -166,7 +166,10 @@ class RayExecutor(WatchedExecutor):
 
     @property
     def max_in_flight(self) -> int:  # type: ignore[override]  # a cluster grows and shrinks
-        """One batch more than Ray can execute at once, so that no worker waits for the driver."""
+        """The number of batches that Ray can execute at once, plus one.
+
+        The extra batch ensures that no worker has to wait for the driver.
+        """
         if self._config.max_in_flight:
             return self._config.max_in_flight
         n_runs = self._capacity(self._needs).runs_at_once(self._nodes())

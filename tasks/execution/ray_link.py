@@ -1,4 +1,4 @@
-"""Connect through a child process, `ray_link_process`, to a Ray that outlives this command.
+"""Connect to a Ray instance that outlives this command, via the child `ray_link_process`.
 
 Ray terminates a connected process when the head or the process's node dies, and it reads its token
 only once per process. With a child process in between, a command can report what has happened, and
@@ -42,7 +42,7 @@ from quorumlab.tasks.execution.ray_link_process import CALLS, LEAVE_SECONDS, OFF
 PROGRAM = "quorumlab.tasks.execution.ray_link_process"
 DEFAULTS = {
     "RAY_USAGE_STATS_ENABLED": "0",
-    # KubeRay raises this where a head can come back.
+    # KubeRay sets a longer timeout on clusters whose head node can recover.
     "RAY_gcs_rpc_server_reconnect_timeout_s": "20",
 }
 GONE = "its head, or its node on this machine, has stopped"

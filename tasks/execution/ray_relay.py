@@ -31,7 +31,10 @@ PARTS_AHEAD = 4
 POLL_SECONDS = 0.5
 END = b""
 Message = tuple[str, bytes | None]
-"""A run key, and either a part, `END` after the last part, or None if the file has changed."""
+"""A run key and one part of the run's checkpoint.
+
+After the last part, the second item is `END`, or None if the file has changed.
+"""
 
 
 @contextmanager

@@ -32,9 +32,9 @@ PACKAGE = Path(__file__).parents[2]
 NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]
 CONNECT_SECONDS = 10.0
 SHARED_SECONDS = 30.0
-"""Timeout for the Ray of `up` to respond, and separately for it to start a worker.
+"""How long the Ray instance of `quorumlab up` may take to respond.
 
-It is long enough for a busy machine.
+The instance gets the same time again to start a worker. This is long enough for a busy machine.
 """
 
 
@@ -134,7 +134,9 @@ def link_to_cluster(address: str, needs: Needs, name: str = "") -> Iterator[RayL
 
 @contextmanager
 def link_to_shared(shared: SharedRay, name: str, nice: int = 0) -> Iterator[RayLink]:
-    """Connect to the Ray of `up`, and check that it can start a worker in this command's Python.
+    """Connect to the Ray instance of `quorumlab up`.
+
+    Also check that the instance can start a worker with this command's Python interpreter.
 
     Args:
         shared: The workspace's Ray instance.

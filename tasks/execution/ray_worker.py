@@ -1,9 +1,9 @@
 """The part of the Ray executor that runs in its workers.
 
-A cluster node may have different libraries or data than the driver's host. Its results would then
-be stored under run keys that do not describe them. Before simulating, the worker therefore computes
-the run keys again and loads the model. If this reveals a difference, the worker yields only an
-`UnfitNode`.
+A cluster node may have different libraries or data than the driver's host. The node's results would
+then be stored under run keys that were computed from other inputs. Before simulating, the worker
+therefore computes the run keys again and loads the model. If this reveals a difference, the worker
+yields only an `UnfitNode`.
 
 Ray is imported late, because it reads its authentication settings on import.
 """
@@ -71,9 +71,9 @@ def simulate_on_node(
     is_installed: bool = False,
     variables: Mapping[str, str] | None = None,
 ) -> Iterator[WorkerId | UnfitNode | list[Item]]:
-    """Yield this worker's ID, and then the results of the jobs in lists.
+    """Yield this worker's ID, and then the jobs' results, grouped into lists.
 
-    Results are grouped into lists because Ray takes milliseconds for each object. If a network is
+    The results are grouped because Ray takes milliseconds to transfer each object. If a network is
     split into partitions, the additional partitions live in actors that exit when the run ends.
 
     Args:
@@ -178,7 +178,9 @@ def program(config: ModelSettings) -> str:
 
 
 def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
-    """Group the items that arrive within `seconds` into lists with at most a few MiB of files.
+    """Group items into lists, so that items that arrive within `seconds` are sent together.
+
+    The files in one list are limited to a few MiB.
 
     >>> list(gathered("abc", seconds=60)), list(gathered("abc", seconds=0))
     ([['a', 'b', 'c']], [['a'], ['b'], ['c']])

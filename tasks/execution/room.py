@@ -1,8 +1,8 @@
 """Decide which kind of run gets free CPUs and memory, if points have different requirements.
 
-The largest runs that fit go first, and smaller runs fill the gaps. A large run therefore takes over
-the resources of the previous large run. Resources are never reserved for a large run, because a
-hung run could leave them idle indefinitely.
+Among the runs that fit, the largest start first, and smaller runs use the remaining resources. When
+a large run ends, the next large run therefore takes over its resources. Resources are never
+reserved for a large run, because a hung run could leave them idle indefinitely.
 """
 
 from __future__ import annotations
@@ -51,7 +51,8 @@ class Room:
             running: The kind of each batch in flight.
         """
         if all(_size(kind) == self._smallest_size for kind in (*waiting, *running)):
-            return waiting[0]  # the executor has exactly as many workers as runs of this size fit
+            # The executor's number of workers was chosen so that runs of this size always fit.
+            return waiting[0]
         if (nodes := self._node_sizes()) is None:
             nodes = [self._machine]
             if not all(_fits(kind, nodes) for kind in running):
@@ -75,9 +76,9 @@ def _fits(kind: RunKind, nodes: Iterable[Size]) -> bool:
 
 
 def _share_of_node(kind: RunKind, nodes: Iterable[Size]) -> float:
-    """Return the fraction of the roomiest node's CPUs or memory that a run takes.
+    """Return the smallest fraction of any node that a run would occupy.
 
-    The larger of the two fractions counts.
+    For each node, this is the run's fraction of the CPUs or of the memory, whichever is larger.
     """
     cpus, memory_mb = _size(kind)
     return min((max(cpus / node[0], memory_mb / max(1, node[1])) for node in nodes), default=cpus)

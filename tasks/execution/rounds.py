@@ -4,8 +4,8 @@ A sweep has one round. A search, a calibration or a stopping rule has many round
 chooses each round from the results so far. `rounds` yields a plan, the stage `simulate` executes
 the plan, and then:
 
-1. If the results steer the study, runs that fail the user's checks are quarantined immediately.
-   Waiting for the stage `validate` would let invalid values influence the next round.
+1. If the results determine the next round, any run that fails the user's checks is quarantined
+   immediately. Waiting for the stage `validate` would let invalid values influence the next round.
 2. The method gets an up-to-date `History` from the ledger, and returns the next `Round`.
 3. If that round adds runs, `next_round` registers them in the ledger before they are simulated.
 
@@ -40,12 +40,13 @@ from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = ()) -> None:
     """Check the metric names in the settings against the first results, before more runs start.
 
-    An unknown plain name is accepted unless it resembles a known metric, because only later runs
-    may report that metric.
+    An unknown name that is not an expression is accepted, because a later run may be the first to
+    report that metric. The exception is a name that resembles a known metric.
 
     Args:
         session: The experiment's session.
-        asked_before: Metrics that keep the meaning which they have in stored results.
+        asked_before: Ambiguous metrics that earlier commands have requested. They keep the meaning
+            that they have in the stored results.
 
     Raises:
         ConfigurationError: a name is an expression over a series that does not exist, or looks like
@@ -79,7 +80,7 @@ def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = 
 def _kept_meanings(
     session: Session, records: Sequence[RunRecord], asked_before: Collection[str]
 ) -> dict[str, str]:
-    """Map each ambiguous metric that keeps its stored meaning to its unambiguous name.
+    """Return the unambiguous name of each ambiguous metric that keeps its stored meaning.
 
     A new experiment would have to use the unambiguous name, such as `heat.max` for `max(heat)`.
     """
@@ -124,7 +125,10 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
 
 
 def next_round(session: Session, method: Method, so_far: History) -> Plan | None:
-    """Register the runs that the method requests, and return their plan, or None if none is new."""
+    """Register the runs that the method requests, and return their plan.
+
+    Return None if the method requests no new runs.
+    """
     ledger = session.ledger
     name = session.name
     try:

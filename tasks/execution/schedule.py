@@ -8,20 +8,22 @@ batch only when the batch can be submitted:
 1. Points that have not been tried come first, with one replicate each.
 2. Points with long runs come next, so that no long run starts last. Points with runs of similar
    duration take turns.
-3. A batch is filled up to half of one worker's share of the remaining time, but within
-   `MIN_SECONDS` and `MAX_SECONDS`. Batches thus shrink towards the end, and all workers finish at
-   about the same time.
+3. The estimated duration of the remaining runs is divided by the number of workers. Half of that
+   time is the target duration of the next batch, but the target is always between `MIN_SECONDS` and
+   `MAX_SECONDS`. Batches thus shrink towards the end, and all workers finish at about the same
+   time.
 
 For example, 2 workers have 1,000 runs of 0.1 s left, which is 50 s for each worker. The next batch
 gets 25 s, or 250 runs, and the batch after that gets 187 runs. If the estimate proves too low, the
 worker returns the runs that are queued behind a slow run (`sim_core/runs/watch.py`).
 
-A *unit* is a group of runs that is never split if it fits into one batch: a single run of a user's
-model, or replicates of the built-in model that advance together. The *kind* of a run is the number
-of CPUs and the memory that it needs (see `room`).
+A *unit* is a group of runs that is never split, provided that it fits into one batch. For a user's
+model, a unit is a single run. For the built-in model, it is a group of replicates that are
+simulated together, step by step. The *kind* of a run is the number of CPUs and the memory that it
+needs (see `room`).
 
-A point's runs are read from their sequence only when they are next in line. A plan creates each run
-at that moment, so waiting runs take no memory.
+A point's runs are read from their sequence only when they are next in line. The plan creates each
+run only when it is read, so a waiting run takes no memory.
 
 A run that can start from another run's warm-up waits until that warm-up is stored
 (`sim_core/runs/warm_ups.py`) and checked (`followers.py`). The schedule itself never drops a run.
@@ -57,7 +59,7 @@ MAX_SECONDS = 60.0
 """Upper bound on the target duration of a batch."""
 MAX_RUNS = 1_000
 MAX_FOLLOWERS = 50
-"""The maximum number of runs in a batch if they start from warm-ups.
+"""The maximum size of a batch whose runs start from warm-ups.
 
 Each of these runs is sent with a checkpoint of up to 4 MB.
 """
@@ -91,7 +93,7 @@ class Pace:
             self._changed.add(point)
 
     def news(self) -> dict[str, float]:
-        """Return the seconds per step of each point with new measurements since the last call."""
+        """Return the seconds per step for each point that has been measured since the last call."""
         with self._lock:
             changed = sorted(self._changed)
             self._changed = set()
@@ -125,7 +127,11 @@ class _Point:
 
     @property
     def rank(self) -> tuple[bool, int, int, int]:
-        """The sort key: untried points and leaders first, then long runs, then points in turn."""
+        """The point's sort key in the schedule.
+
+        Untried points and leaders come first, followed by points with long runs. The remaining
+        points take turns.
+        """
         length = int(self.run_seconds / LONG_SECONDS).bit_length()
         return self.n_taken > 0 and not self.leads, -length, self.n_taken, self.index
 
@@ -207,7 +213,7 @@ class Schedule:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
     def take_back(self, specs: Sequence[RunSpec]) -> None:
-        """Put runs that a worker has returned back into the schedule, before later replicates."""
+        """Reschedule the runs that a worker has returned. They go ahead of later replicates."""
         points = {spec.point: self._point_of(spec) for spec in specs}
         later = {label: point.units for label, point in points.items()}
         for point in points.values():
@@ -220,7 +226,10 @@ class Schedule:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
     def _add_waves(self, waves: list[list[RunSpec]]) -> None:
-        """Schedule the first wave, and hold back the later waves until its last run is released."""
+        """Schedule the first wave of runs, and hold back the later waves.
+
+        The later waves wait until `release` is called for the last run of the first wave.
+        """
         first, *later = waves
         if later:
             self._held[first[-1].run_key] = later
@@ -357,7 +366,9 @@ class Schedule:
         if self._seed_check_point is not None and not self._n_runs and not self._held:
             specs[-1] = replace(specs[-1], is_checked=True)
             self._seed_check_point = None
-        if self._checks_next_batch:  # unlike the last batch, this one begins with a run from step 0
+        # With shared warm-ups, the seed is checked in the first batch, because its first run starts
+        # at step 0. A run in the last batch may start from a warm-up.
+        if self._checks_next_batch:
             specs[0] = replace(specs[0], is_checked=True)
             self._checks_next_batch = False
         self._n_batches += 1
@@ -369,11 +380,16 @@ class Schedule:
         return Batch(self._n_batches - 1, (), witness)
 
     def _take_seed_check(self, kind: RunKind) -> list[RunSpec]:
-        """Take the unit whose last run is repeated to check the seed, if it is known to be short.
+        """Remove and return the unit for the seed check, or an empty list if it is not due.
 
-        That run is the last run of the last point, because the first point often has less
-        randomness. If that run is long, the last run to be scheduled is checked instead, because it
-        is among the shortest. Return an empty list if the check is not due yet.
+        The seed check simulates one run twice, to confirm that the seed determines the results.
+        This method takes the last unit of the last point, and marks the last run in that unit with
+        `is_checked`. The last point is chosen because the first point often has less randomness.
+
+        The check is due once the point's runs have been measured to take less than `LONG_SECONDS`,
+        and every point of this kind has had its first replicate put into a batch. If that never
+        happens, `take` marks the last run that it schedules instead, because that run is among the
+        shortest.
         """
         point = self._points.get(self._seed_check_point or "")
         if not point or not point.units or point.step_seconds is None:

@@ -63,7 +63,7 @@ class SharedExecutor(RayExecutor):
     ) -> None:
         size = link.nodes()[0]["Resources"]
         self._free_cpus = min(n_cpus(config), int(size["CPU"]))
-        """The part of `executor.num_cpus` that no task of this command has requested."""
+        """This command's CPU limit, minus the CPUs that its tasks have requested."""
         self._max_resources = {"num_cpus": self._free_cpus, "memory": int(size["memory"])}
         self._turns = threading.Condition()
         self._processes = set[psutil.Process]()

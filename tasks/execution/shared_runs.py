@@ -1,4 +1,4 @@
-"""Wait for the runs that another command is simulating, after all other runs are submitted.
+"""Once all other runs are submitted, wait for those that another command is simulating.
 
 Two experiments that run at the same time may have runs in common. The command that claims such a
 run first simulates it. The second command polls the ledger, and reuses the result. If the first
@@ -20,7 +20,10 @@ from quorumlab.tasks.session import Session
 
 
 class SharedRuns:
-    """The runs that this command leaves to other commands. Batch threads may call `add`."""
+    """The runs that this command skips because other commands have claimed them.
+
+    Batch threads may call `add`.
+    """
 
     def __init__(self, session: Session, ended: Callable[[RunSpec], None] = lambda _: None) -> None:
         self._session = session

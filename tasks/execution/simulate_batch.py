@@ -11,14 +11,15 @@ This code runs in a thread of the driver. One *try* has these steps:
 
 If the model raises an exception, that run fails, and this command does not retry it. If a worker
 *dies*, it reports nothing, and the cause may be any of its runs or none of them. The unfinished
-runs are therefore retried *one by one*, each from its last checkpoint. A run fails after its worker
-has died `limits.attempts` times in a row while executing only this run, without making progress.
-The ledger stores this count as `Claim.tries`.
+runs are therefore retried *one by one*, each from its last checkpoint. A run fails if it is
+executed alone, and its worker dies `limits.attempts` times in a row without the run making
+progress. The ledger stores this count as `Claim.tries`.
 
 For example, run 3 in a batch of five always crashes its worker. Runs 1 and 2 are already committed
 by then. Run 3 is tried alone three times, and fails. Runs 4 and 5 then finish. If the worker was
-only killed once from outside, all five runs finish. For the same reason, a batch that contains runs
-of a killed *command* also executes its runs one by one.
+only killed once from outside, all five runs finish. If a whole *command* was killed, any of its
+runs may have been the cause too. A batch that contains such runs therefore also executes its runs
+one by one.
 
 The thread also acts on the worker's heartbeats. Runs that are queued behind a slow run return to
 the schedule. If a run is stuck in one step beyond its time limit, the run fails and its worker is
@@ -229,9 +230,9 @@ class _Work:
     def _fail_if_out_of_tries(self, spec: RunSpec) -> bool:
         """Fail a run if its process has died too often, and return whether the run was failed.
 
-        If this batch has not seen a worker die, the deaths in the ledger are those of entire
-        commands, which may have had another cause. The run then gets twice as many tries, unless it
-        is simulated in the driver itself.
+        If no worker has died during this batch, then the failed tries in the ledger come from
+        entire commands that died, possibly for an unrelated reason. The run then gets twice as many
+        tries, unless it is simulated in the driver itself.
         """
         claim = self._claims[spec.run_key]
         attempts = self._session.config.limits.attempts
@@ -309,7 +310,9 @@ class _Work:
         self._context.failures.tell(spec, message, self._log)
         self._context.errors[claim.run_key] = message
         execution = self.done.get(claim.run_key, Execution())
-        if not execution.steps_executed:  # only a segment shows that it has not started over
+        # Without a committed segment, there is no evidence that the run resumed from its checkpoint
+        # instead of restarting at step 0.
+        if not execution.steps_executed:
             execution = replace(execution, resumed_from_step=0)
         self.done[claim.run_key] = execution.advanced(0, is_over=True)
         self._session.telemetry.ended(message)
@@ -330,7 +333,7 @@ def load_checkpoint(
     log: Log,
     warn: Callable[[str], None] = lambda _: None,
 ) -> tuple[int, str | None, bytes | None]:
-    """Load the newest checkpoint of a run that passes all checks.
+    """Among a run's checkpoints, load the newest one that passes all checks.
 
     Args:
         model: The run's model.

@@ -1,4 +1,4 @@
-"""Store the printed output and the files of runs that are executing or have failed.
+"""Store the printed output and the files of each run that is still executing or has failed.
 
 If storing fails, the runs continue.
 """

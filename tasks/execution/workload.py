@@ -35,7 +35,8 @@ class _Worker:
     def current(self) -> tuple[tuple[str, ...], int]:
         """Return the keys of the runs that the worker is executing, and their current step.
 
-        A short run ends before any heartbeat, so the default is the first unfinished run.
+        A short run ends before any heartbeat reports it. Without a heartbeat, the worker is
+        therefore assumed to be executing the batch's first unfinished run.
         """
         beat = self.heartbeat
         if beat is not None and (keys := tuple(k for k in beat.run_keys if k in self.runs)):

@@ -1,10 +1,10 @@
 """Relate an experiment to earlier experiments: handle a reused name, and report the changes.
 
 Users run the same command many times in one workspace, and edit the model in between. A finished
-result must never change unnoticed, but existing runs should not be simulated twice. An experiment
-may therefore be *repeated* or *extended* (more points, replicates or steps) under the same name.
-Any other change is a *conflict*. Either the command is rejected, or the experiment *starts over*
-and the old experiment is kept under a dated name.
+result must never change unnoticed, but no run should be simulated twice. An experiment may
+therefore be *repeated* or *extended* (more points, replicates or steps) under the same name. Any
+other change is a *conflict*. Either the command is rejected, or the experiment *starts over* and
+the old experiment is kept under a dated name.
 
 1. `generated_names` chooses a name if the user did not give one.
 2. `name_use` decides what to do with the stored experiment of that name. `growth` has the rules
@@ -20,5 +20,5 @@ adds 5. With a different seed, the command is rejected. With a different seed an
 `experiment.keep_old=true`, the experiment starts over.
 
 `nights` and `night_verdict` compare the dated experiments of a scheduled study, as a regression
-test. In their names, a *night* is one scheduled experiment.
+test. In these modules, a *night* means one scheduled experiment.
 """

@@ -19,7 +19,9 @@ from quorumlab.sim_core.runs.plan import Plan
 
 
 def asked_before(ledger: Ledger, config: ExperimentConfig, plan: Plan) -> frozenset[str]:
-    """Return the `min` and `max` metrics already requested by an experiment that shares runs.
+    """Return the `min` and `max` metrics that were already requested for these runs.
+
+    The metrics come from a stored experiment that has runs in common with this one.
 
     Call this function before the experiment is written to the ledger. The continued experiment is
     found by its runs and not by name, because extending an unnamed experiment changes the name.

@@ -63,7 +63,8 @@ def changes_since(
         new: The name of the newer experiment.
         after: The runs of the newer experiment.
         question: The settings of the comparison, such as its metrics and significance level.
-        held: Results whose reference is not `old`, but the experiment that each item names.
+        held: Results that are not compared with `old`. Each item names the experiment that serves
+            as its reference instead.
         kept: Outcomes to compare regardless of which other outcomes are chosen.
         where: The slice to which `after` is restricted, if any.
     """
@@ -114,7 +115,7 @@ def _with_same_outcomes(
     earlier: dict[str, list[RunRecord]],
     kept: Sequence[Outcome],
 ) -> tuple[list[RunRecord], dict[str, list[RunRecord]]]:
-    """Return the new and the earlier runs with the same outcomes added.
+    """Add the same outcomes to the new runs and to the earlier runs, and return both.
 
     The lists in `earlier` are emptied to save memory.
     """
@@ -122,7 +123,8 @@ def _with_same_outcomes(
     named = meanings_of(after).named
     sizes = {name: len(runs) for name, runs in earlier.items()}
     for runs in earlier.values():
-        earlier_meanings = replace(meanings_of(runs), named=named)  # only the user's names count
+        # From the new runs, copy only the names that the user has given.
+        earlier_meanings = replace(meanings_of(runs), named=named)
         runs.reverse()
         while runs:
             all_runs.append(replace(runs.pop(), meanings=earlier_meanings))

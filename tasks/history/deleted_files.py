@@ -18,7 +18,8 @@ def remove_files(
 ) -> None:
     """Delete the files of attempts from the workspace, and cancel their pending deliveries.
 
-    Files that the user may have added or edited are kept, and their location is passed to `note`.
+    If the user may have added or edited a file, the file is kept, and its location is passed to
+    `note`.
     """
     record = DeliveryRecord(workspace)
     attempts = [(a.run_key, a.attempt) for a in unused]

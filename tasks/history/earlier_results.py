@@ -54,8 +54,9 @@ def predecessors(session: Session) -> list[Experiment]:
 def _experiments_of_command(session: Session) -> list[Experiment]:
     """Return the experiments with the session's name, newest first.
 
-    If the name is generated, return the experiments with the same command instead. For a new
-    command, return the model's latest experiment if the model has been edited since.
+    If the name is generated, return the experiments with the same command instead. If the command
+    has not been run before, return the model's latest experiment, provided that the model has been
+    edited since that experiment.
     """
     config = session.config
     experiments = session.ledger.experiments()
@@ -79,8 +80,9 @@ def _experiments_of_command(session: Session) -> list[Experiment]:
 def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Experiment]) -> None:
     """Report how each point differs from an earlier experiment.
 
-    `earlier` is the result of `predecessors`. Its newest experiment is used, except after a fix: if
-    this experiment finished, failed predecessors are skipped in favour of a finished one.
+    `earlier` is the result of `predecessors`. Normally the newest experiment in that list is used.
+    But if the current experiment has finished, as it does after the user fixes a mistake, failed
+    predecessors are skipped in favour of a finished one.
     """
     if not earlier or not outcome.counts[State.FINISHED]:
         return

@@ -10,9 +10,9 @@ for *conflicts* in this order, and reports the first kind that it finds:
 4. Stored points that are missing from the new plan. Points are matched by their settings, not by
    their labels.
 
-Equal experiment keys imply equal runs, so in that case only the second kind is possible. For
-example, a stored sweep over `tills=1,2` can grow to `tills=1,2,3`. But `tills=2,3` is a conflict,
-because the answer would silently lose a point.
+If the plan and the stored experiment have the same key, they have the same runs, so only the second
+kind of conflict is possible. For example, a stored sweep over `tills=1,2` can grow to
+`tills=1,2,3`. But `tills=2,3` is a conflict, because the answer would silently lose a point.
 
 `check` raises an error for a conflict. `why_start_over` detects the cases in which the stored
 experiment is set aside instead: the current code cannot add to its runs, the user has set
@@ -115,9 +115,10 @@ class Growth:
         return stored_points(self._existing)
 
     def _follows_failure(self) -> bool:
-        """Return whether the stored experiment failed, or replaced a failed try of this command.
+        """Return whether the command follows a failed experiment of the same name.
 
-        In the second case, the stored experiment itself comes from a different command.
+        This is the case if the stored experiment has failed. It is also the case if this same
+        command failed earlier, and a different command has since replaced that failed experiment.
         """
         existing = self._existing
         command = self._config.output.command
@@ -209,7 +210,7 @@ def _changed_files(existing: Experiment, config: ExperimentConfig) -> list[str]:
 def _input_conflicts(
     existing: Experiment, before: ExperimentConfig, config: ExperimentConfig
 ) -> list[str]:
-    """Return a description of each input change that no kind of study allows."""
+    """Describe each change to the inputs that is forbidden in every kind of study."""
     conflicts = []
     if files := _changed_files(existing, config):
         provenance = Provenance.of(load_model(config.model))

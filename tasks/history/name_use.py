@@ -57,7 +57,10 @@ class NameUse:
     """The command's plan, with the points and replicates that the stored rounds have added."""
     existing: Experiment | None = None
     goes_back: bool = False
-    """Whether an unfinished extension is dropped, and `existing` is the state from before it."""
+    """Whether an unfinished extension is discarded.
+
+    If True, `existing` is the state of the experiment before that extension.
+    """
     reason: str = ""
     """Why the experiment starts over."""
 

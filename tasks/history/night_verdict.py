@@ -37,7 +37,8 @@ class Night(BaseModel, frozen=True):
     reference: str | None = None
     """The last experiment that passed or was accepted, or None for the study's first experiment.
 
-    It is the reference for every result that its verdict does not list in `held`.
+    That experiment is the reference for every result, except those listed in `held` in that
+    experiment's verdict.
     """
     changes: tuple[str, ...] = ()
     """The files, libraries and settings that differ from `reference`."""
@@ -46,11 +47,14 @@ class Night(BaseModel, frozen=True):
     """The remaining verdicts, significant ones first."""
     notes: tuple[str, ...] = ()
     undecided: tuple[str, ...] = ()
-    """The results with too few replicates to confirm or rule out that they are worse."""
+    """The results that may or may not be worse, because there are too few replicates to tell."""
     replicates_needed: int | None = None
     """The approximate number of replicates needed to decide `undecided`, if it can be estimated."""
     held: tuple[Held, ...] = ()
-    """The results that keep an earlier experiment as their reference, unless this is accepted."""
+    """The results that keep an earlier experiment as their reference.
+
+    If the user accepts this experiment, it becomes the reference for these results too.
+    """
     slower: tuple[str, ...] = ()
     """Sentences on points that run slower than the reference. They do not affect `status`."""
     speed: tuple[str, ...] = ()
@@ -58,7 +62,10 @@ class Night(BaseModel, frozen=True):
     speed_undecided: tuple[str, ...] = ()
     """The points for which there was too little time to confirm or rule out a slowdown."""
     speed_held: dict[str, str] = {}
-    """The earlier experiment that stays each point's speed reference, unless this is accepted."""
+    """For each point that keeps an earlier speed reference, the name of that experiment.
+
+    If the user accepts this experiment, it becomes the speed reference instead.
+    """
     decided_at: float = Field(default_factory=time.time)
     outcomes: tuple[Outcome, ...] = ()
     """The outcomes that quorumlab chose. The next scheduled experiment also compares them."""

@@ -57,7 +57,8 @@ def dated_names(title: str) -> Iterator[str]:
 def name_for_tonight(workspace: Workspace, ledger: Ledger, title: str, key: str) -> str:
     """Return the dated name for a scheduled experiment that starts now.
 
-    The name is unused, or belongs to today's attempt at the same experiment that has no verdict.
+    If the same experiment was already started today and has no verdict yet, its name is reused.
+    Otherwise the name is one that no experiment has.
 
     Args:
         workspace: The workspace that holds the verdicts.
@@ -124,7 +125,9 @@ def _verdict_fields(
     question = Question.of(config)
     held, deletion_notes = _references(good)
     outcomes = last.outcomes if last.status == Status.PASSED else ()
-    if not outcomes:  # an accepted experiment starts again, and earlier releases stored no outcomes
+    # The outcomes are chosen again for an accepted experiment, and for a verdict from an earlier
+    # release, which stored no outcomes.
+    if not outcomes:
         outcomes = _choose_outcomes(ledger, config, collect_results(ledger, last.name).records)
     changes = changes_since(ledger, last.name, name, after, question, held, outcomes)
     is_repeat = _run_identities(changes.before) == _run_identities(after)
@@ -176,8 +179,9 @@ def _verdict_fields(
 def _references(good: Sequence[Night]) -> tuple[list[Held], list[str]]:
     """Return the results that have an older reference, and notes about deleted references.
 
-    "Older" means older than the last good experiment. A deleted reference is replaced by the oldest
-    experiment that was compared with it, to preserve as much of the history as possible.
+    "Older" means older than the last good experiment. If a reference has been deleted, the oldest
+    experiment that was compared with it takes its place. This preserves as much of the history as
+    possible.
     """
     last = good[-1]
     if last.status == Status.ACCEPTED:
@@ -236,7 +240,10 @@ def _advice_for_undecided(
 
 
 def _where_losses_began(changes: Changes, held: Sequence[Held], last: str, name: str) -> list[str]:
-    """Return a note for each reference older than `last` against which a result is worse."""
+    """Return a note for each older reference, if a result is worse than that reference.
+
+    A reference is older if it precedes the experiment `last`.
+    """
     worse = {(c.point, c.metric) for c in changes.regression.comparisons if is_worse(c)}
     nights = dict.fromkeys(
         result.night for result in held if (result.point, result.metric) in worse

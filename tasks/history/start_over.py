@@ -34,7 +34,9 @@ class RenamedExperiment:
 
 
 def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperiment | None:
-    """Rename the stored experiment with the plan's name, if their runs must not be mixed.
+    """Rename the stored experiment if its runs must not be mixed with the runs of the plan.
+
+    The stored experiment is the one that has the same name as the plan.
 
     The rename must happen before the new experiment takes the lock on that name, so it cannot be
     left to `register`. `use_of_name` is called again here, because another command may have started

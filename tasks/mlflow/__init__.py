@@ -16,9 +16,10 @@ Publishing takes these steps. `tasks/publish.py` runs the final publication.
 2. While runs are simulated, the publisher shows their progress in *live* runs (`live`).
 3. After validation, the driver builds the content of each MLflow run (`content`, using `names`,
    `curves` and `descriptions`), and sends the contents to the publisher (`parcel`).
-4. `runs` compares the contents with the MLflow runs that this workspace (`owner`) already has in
-   the group (`groups`). It completes live runs (`completion`), creates the missing runs
-   (`creation`), and preserves anything that users added to the runs it replaces (`additions`).
+4. The module `runs` compares the contents with the MLflow runs that this workspace (`owner`)
+   already has in the group (`groups`). It completes live runs (`completion`) and creates the
+   missing runs (`creation`). When it replaces a run, it preserves anything that users added to that
+   run (`additions`).
 5. If the command is killed, a file lets the next command end its live runs (`reminders`).
 
 `client` connects to MLflow. `database` and `connections` manage the workspace's `mlflow.db`, and
@@ -28,8 +29,8 @@ For example, a sweep of 3 points with 20 replicates gives 4 MLflow runs. With a 
 first three keep their MLflow runs, one run is added, and the whole is replaced.
 
 The publisher is a process rather than a thread, because importing MLflow or Prefect in a background
-thread can deadlock. If the publisher cannot be forked, the driver publishes a short experiment with
-few points itself.
+thread can deadlock. If the publisher cannot be forked and the experiment is short and has few
+points, no publisher is started, and the driver publishes the results.
 
 Live runs are updated in place with their results, so that links to them keep working. This happens
 only after validation: the runs of different points are interleaved, so nearly all points finish at

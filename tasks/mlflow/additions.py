@@ -142,8 +142,8 @@ def lasting_metrics(run: Run) -> dict[str, float]:
 def has_room_for(run: Run, params: Mapping[str, str]) -> bool:
     """Return whether `params` can be logged to an existing run.
 
-    Each of the run's parameters must either have the same value in `params`, or have been added by
-    a user under a key that is not in `params`.
+    Each parameter that the run already has must have the same value in `params`. The exception is a
+    parameter that a user has added, if its key is not in `params`.
     """
     written = _recorded_hashes(run.data.tags)
     return all(
@@ -153,7 +153,10 @@ def has_room_for(run: Run, params: Mapping[str, str]) -> bool:
 
 
 def tags_to_update(run: Run, wanted: Mapping[str, str]) -> dict[str, str]:
-    """Return the tags to set to bring a run up to `wanted`, keeping a user's name and notes."""
+    """Return the tags that must be set so that the run's tags match `wanted`.
+
+    If a user has renamed the run or added notes, those changes are kept.
+    """
     current_tags = run.data.tags
     written = _recorded_hashes(run.data.tags)
     tags = dict(wanted)

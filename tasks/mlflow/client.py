@@ -32,7 +32,10 @@ RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES"
 PATIENT_RETRIES = "7"
 TIMEOUT = "MLFLOW_HTTP_REQUEST_TIMEOUT"
 MANY_RUNS = 20
-"""Minimum number of runs for using `direct`. MLflow's client writes fewer in under a second."""
+"""Minimum number of MLflow runs for writing them with the module `direct`.
+
+Below this number, MLflow's client takes less than a second.
+"""
 SQLITE = "sqlite:///"
 RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
 FORBIDDEN = r"error code 403|PERMISSION_DENIED"
@@ -52,8 +55,8 @@ LOGGERS = ("alembic", "mlflow", "mlflow.store.db.utils", "urllib3.connectionpool
 Result = TypeVar("Result")
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
-    "MLFLOW_SUPPRESS_PRINTING_URL_TO_STDOUT": "true",  # two lines for each run
-    RETRIES: "3",  # the next command publishes anyway
+    "MLFLOW_SUPPRESS_PRINTING_URL_TO_STDOUT": "true",  # MLflow would print two lines for each run
+    RETRIES: "3",  # few retries, because the next command tries to publish again
     TIMEOUT: "30",
     "MLFLOW_SQLALCHEMYSTORE_POOLCLASS": "NullPool",  # a pool would keep writing to a deleted file
 }
@@ -110,8 +113,8 @@ def mlflow_client(
         tracking: The tracking settings.
         workspace: The workspace folder.
         failure: The exception class to raise if MLflow fails.
-        n_runs: The number of MLflow runs in the experiment. From `MANY_RUNS` on, the client writes
-            to the workspace's database with plain SQL (see `direct`).
+        n_runs: The number of MLflow runs in the experiment. If this is at least `MANY_RUNS`, the
+            client writes to the workspace's database with raw SQL (see `direct`).
 
     Raises:
         ConfigurationError: `tracking=mlflow_server` is set without an address.
@@ -160,7 +163,10 @@ def _cause(error: str) -> str:
 
 @contextmanager
 def unless_forbidden() -> Iterator[None]:
-    """Exit the block silently if the server denies permission. `EDIT` does not allow deleting."""
+    """Exit the block silently if the server denies permission.
+
+    For example, MLflow's permission level `EDIT` does not allow a user to delete runs.
+    """
     from mlflow.exceptions import MlflowException
 
     try:
@@ -240,7 +246,7 @@ def search_runs(client: MlflowClient, experiment_id: str, tag: str, value: str) 
 
 
 def has_server(address: str) -> bool:
-    """Return whether a tracking URI refers to a server, which chooses where artifacts are saved.
+    """Return whether a tracking URI refers to a server. A server decides where artifacts go.
 
     >>> [has_server(uri) for uri in ("databricks", "arn:aws:sagemaker:x", "sqlite:///a.db", "runs")]
     [True, True, False, False]

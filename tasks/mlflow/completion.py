@@ -76,7 +76,10 @@ class LiveRuns:
         self._by_subject.setdefault(run.data.tags.get(SUBJECT, ""), []).append(run)
 
     def find(self, content: Content) -> Run | None:
-        """Return a live run that can take `content`, or None. MLflow cannot change a parameter."""
+        """Return a live run to which `content` can be written, or None.
+
+        The run's parameters must be compatible with `content`, because MLflow cannot change them.
+        """
         candidates = (
             run
             for run in self._by_subject.get(content.subject, ())
@@ -85,7 +88,10 @@ class LiveRuns:
         return next((run for run in candidates if has_room_for(run, content.params)), None)
 
     def completed_by(self, content: Content, new: NewRun) -> NewRun:
-        """Adapt `new` to the live run of `content`. Return it unchanged if a new run is needed."""
+        """Adapt `new` so that it completes the live run for `content`.
+
+        If no live run can be completed, return `new` unchanged, so that a new run is created.
+        """
         run = self.find(content)
         metrics = [metric for metric in new.metrics if not _is_shown_live(metric[0], run)]
         if run is None or any(k.startswith(LIVE) or k in run.data.metrics for k, *_ in metrics):

@@ -92,9 +92,12 @@ class Content:
     lacks_runs: bool = False
     """Whether some replicates have not ended. A point's `records` omit those replicates."""
     accepts_failures: bool = False
-    """Whether failed runs count as part of a valid result."""
+    """Whether the result is valid even if some runs have failed."""
     began_ms: int | None = None
-    """Overrides the start time of the first replicate, which may be from an older experiment."""
+    """The start time to show instead of the first replicate's start time.
+
+    The first replicate may have been reused from an older experiment.
+    """
 
     @property
     def subject(self) -> str:
@@ -114,7 +117,10 @@ class Content:
 
     @property
     def is_finished(self) -> bool:
-        """Whether all replicates have ended, with a valid result unless failures are accepted."""
+        """Whether all replicates have ended.
+
+        Unless failures are accepted, each replicate must also have a valid result.
+        """
         if self.accepts_failures:
             return not self.lacks_runs
         return not self.lacks_runs and all(r.state == State.FINISHED for r in self.records)
@@ -237,7 +243,7 @@ def _means_over(points: Sequence[Content], keys: Iterable[str]) -> dict[str, flo
 
 
 def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
-    """Return MLflow's key of each outcome that the answer is about, in the answer's order."""
+    """Return the MLflow key of each outcome, in the order in which the answer lists them."""
     meanings = results.meanings
     if not meanings.outcomes:
         return {}
@@ -254,7 +260,10 @@ def _outcomes_of(
 
 
 def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]:
-    """Prepend a `Result/` copy of the metric `key`, on which MLflow's comparison page opens."""
+    """Prepend a copy of the metric `key`. The copy's name begins with `Result/`.
+
+    MLflow's comparison page shows this copy by default.
+    """
     return (
         {RESULT + key: metrics[key], **metrics} if key is not None and key in metrics else metrics
     )

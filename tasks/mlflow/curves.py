@@ -24,7 +24,10 @@ MAX_ROWS = 100
 FEW_POINTS = 10
 """Maximum number of points for which curves get `MAX_ROWS` values."""
 FEWER_ROWS = 33
-"""Replaces `MAX_ROWS` above `FEW_POINTS` points, because curves dominate the time to publish."""
+"""Maximum number of values in a curve if there are more than `FEW_POINTS` points.
+
+It is lower than `MAX_ROWS`, because writing the curves takes most of the publishing time.
+"""
 SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
 BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
 """Key suffixes for the bounds of an interval, with the corresponding `Interval` attributes."""

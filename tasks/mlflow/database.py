@@ -44,7 +44,8 @@ def provide_database(workspace: Path) -> None:
     path = workspace.absolute() / DATABASE
     if not path.exists():
         _create(path)
-    with closing(sqlite3.connect(path)) as database:  # MLflow retries for minutes if it is damaged
+    # Open the file here first, because MLflow would retry for minutes if the file is damaged.
+    with closing(sqlite3.connect(path)) as database:
         choose_journal(database, path.parent, 5.0)  # so that the UI can read during a publication
         wanted = _stamp(database)
     if not any(_stored_stamp(file) == wanted for file in (path, TEMPLATE) if file.exists()):

@@ -1,8 +1,8 @@
 """Write many runs directly into the tables of the workspace's `mlflow.db`.
 
 MLflow's client needs about 45 ms per point: seven transactions, each of which builds an object for
-every row. For the 1,000 points of a phase diagram, that is half as long as simulating them. The
-same rows take 2 ms with plain SQL.
+every row. For a phase diagram of 1,000 points, publishing then takes half as long as the
+simulation. Raw SQL writes the same rows in 2 ms per point.
 
 MLflow has no public API for bulk writes, so `DirectClient` overrides three methods. It only repeats
 operations that MLflow has just performed, and delegates everything else to MLflow:
@@ -91,7 +91,7 @@ def direct_client(address: str, path: Path) -> Iterator[MlflowClient]:
 
 
 class DirectClient(MlflowClient):
-    """An MLflow client that creates, fills and ends runs with plain SQL."""
+    """An MLflow client that creates, fills and ends runs with raw SQL."""
 
     def __init__(self, address: str, database: sqlite3.Connection) -> None:
         super().__init__(tracking_uri=address)

@@ -36,9 +36,9 @@ if TYPE_CHECKING:
 SUPERSEDED = "superseded"
 """The kind of an outdated run that is kept because a user added data to it."""
 UNTITLED = "experiment"
-"""The group of the built-in model, and in quorumlab 0.1 of all experiments without a study."""
+"""The group of the built-in model. quorumlab 0.1 used it for all experiments without a study."""
 ONLY_TRAINING = "workflowType=machine_learning"
-"""URL parameter without which MLflow shows the menu for language models."""
+"""URL parameter that stops MLflow from showing its menu for language models."""
 MAX_COMPARED = 30
 """Maximum number of points in a link to the comparison page."""
 
@@ -93,7 +93,10 @@ def existing_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner)
 
 
 def _callers_id(client: MlflowClient, tracking: TrackingConfig) -> str | None:
-    """Return the ID of the group of the caller's run, or else the group ID that the caller set."""
+    """Return the ID of the group that the calling program has selected.
+
+    If the program has selected an MLflow run, this is the group that contains that run.
+    """
     caller = tracking.caller or CallersPlace()
     if caller.run_id:
         return str(client.get_run(caller.run_id).info.experiment_id)
@@ -111,7 +114,7 @@ def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None =
     This is the group in which an earlier release published the experiment, if any. Otherwise the
     group is named after the study or the model.
 
-    If `owner` is given, runs that other workspaces published under the same name are ignored.
+    If `owner` is given, a run is ignored if another workspace published it under the same name.
     """
     title, *legacy_names = group_names(experiment)
     for legacy_name in legacy_names:
@@ -167,7 +170,9 @@ def follow_renames(
             runs = keeper.select(search_runs(client, group, EXPERIMENT, former))
             keeper.claim(client, runs)
             for run in runs:
-                if run.data.tags.get(BEGAN, began) == began:  # runs of 0.1 belong to the oldest
+                # Runs from release 0.1 have no `BEGAN` tag, and belong to the oldest experiment
+                # that had this name.
+                if run.data.tags.get(BEGAN, began) == began:
                     is_whole = run.data.tags.get(KIND) in ("experiment", KINDS["experiment"])
                     if run.info.run_name == former and is_whole:
                         client.set_tag(run.info.run_id, NAME, kept.name)

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
     from quorumlab.tasks.session import ProgressListener
 
 END_SECONDS = 60.0
-"""How long a command waits at exit for MLflow runs to be ended. The child then continues alone."""
+"""How long an exiting command waits for the publisher to end the MLflow runs.
+
+After this time, the command exits and the publisher continues alone.
+"""
 
 
 class Update(BaseModel, frozen=True):

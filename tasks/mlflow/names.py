@@ -1,4 +1,4 @@
-"""Name parameters and metrics. The names determine the default plots on MLflow's page *Compare*.
+"""Choose the names of parameters and metrics, which determine MLflow's default *Compare* plots.
 
 - The scatter plot uses the alphabetically first parameter and metric.
 - The parallel coordinates plot uses the parameters that differ, and the first metric that all runs
@@ -12,8 +12,8 @@ such as `quorumlab.code`, which scripts read as well.
 
 No metric can be omitted either, because scripts search for `cpu_seconds` and `live/finished`.
 Outcomes are therefore logged with names like `Outcome/ill.max`, which sort before those metrics.
-`Result/ill` is a copy of the first metric's last value. It sorts next, and is the default for
-models without outcomes, such as the built-in model.
+`Result/ill` is a copy of the first metric's last value. It sorts directly after the outcomes, so it
+is plotted by default for models without outcomes, such as the built-in model.
 
 MLflow includes a parent run when it compares the children, so the experiment's run needs these
 metrics too. Its outcomes are NaN, which the plots omit. With a numeric value, the parent would be

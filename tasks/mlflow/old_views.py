@@ -1,4 +1,7 @@
-"""Delete an experiment's saved view, created by releases up to 0.5.0, along with its runs."""
+"""Delete an experiment's saved view when its MLflow runs are deleted.
+
+Releases up to 0.5.0 created these views.
+"""
 
 from __future__ import annotations
 

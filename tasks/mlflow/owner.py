@@ -5,8 +5,9 @@ for ours. Each run therefore has a *mark*: a tag with the identity of its worksp
 (`system/folders/workspace_identity.py`). A copy of a workspace has a different identity. It owns
 the runs in its copy of `mlflow.db`, but none of the original's runs on a shared server.
 
-Releases up to 0.2.0 wrote no mark. Their runs are marked if the ledger shows that they are ours,
-and are left alone otherwise, because a duplicate does less harm than deleting a colleague's run.
+Releases up to 0.2.0 wrote no mark. A run from such a release gets a mark if the ledger shows that
+the run is ours. Otherwise the run is left unchanged, because a duplicate does less harm than
+deleting a colleague's run.
 """
 
 from __future__ import annotations
@@ -80,7 +81,10 @@ class Owner:
         return tags | {CALLER: self.callers_run} if self.callers_run else tags
 
     def runs(self, client: MlflowClient, group: str) -> list[Run]:
-        """Return this experiment's runs in a group, excluding copies under other caller runs."""
+        """Return this experiment's runs in a group.
+
+        Copies that were published under another MLflow run of a calling program are excluded.
+        """
         runs = self.select(search_runs(client, group, EXPERIMENT, self.experiment.name))
         return [run for run in runs if run.data.tags.get(CALLER, "") == self.callers_run]
 
@@ -98,8 +102,8 @@ class Owner:
             }
         owned_ids = {run.info.run_id for run in runs if run.data.tags.get(MARK) in marks}
         has_unmarked = any(MARK not in run.data.tags for run in runs)
-        # A copied workspace has the original's ledger, which therefore does not prove that the copy
-        # owns a run on a server.
+        # A copied workspace has the same ledger as the original. An entry in that ledger therefore
+        # does not prove that the copy owns a run on a server.
         if has_unmarked and (self.is_local or not self._identity.copied_from):
             owned_ids |= set(self._owned_unmarked_ids(runs, owned_ids))
         return [run for run in runs if run.info.run_id in owned_ids]
@@ -107,7 +111,8 @@ class Owner:
     def claim(self, client: MlflowClient, runs: Sequence[Run]) -> None:
         """Mark the runs as ours, before a publication replaces the ledger entries for them."""
         unmarked = [run for run in runs if run.data.tags.get(MARK) != self.mark]
-        # Recorded runs are marked last, because they identify the others after a kill.
+        # The runs that the ledger records are marked last. If the command is killed halfway, they
+        # are needed to identify the other runs.
         for run in sorted(unmarked, key=self._is_recorded):
             client.set_tag(run.info.run_id, MARK, self.mark)
 
@@ -141,7 +146,8 @@ class Owner:
             elif BEGAN in tags:
                 is_ours = self._has_same_start(tags)
             elif _is_whole(run) and FIRST_RELEASE not in tags:
-                is_ours = self.is_local or follows_ours  # 0.1 created it right after its points
+                # Release 0.1 created the experiment's run right after the runs of its points.
+                is_ours = self.is_local or follows_ours
             else:
                 is_known = self._is_recorded(run) or run.info.run_id in parents
                 is_ours = self.is_local or is_known or _start_ms(run) in starts

@@ -29,7 +29,10 @@ from quorumlab.tasks.mlflow.reminders import Reminder
 from quorumlab.tasks.mlflow.runs import Job, Published, publish_experiment
 
 IMPATIENT = {RETRIES: "0", TIMEOUT: "15"}
-"""Fail fast: the next update retries, and a slow request blocks the workspace's other commands."""
+"""Settings that make a request to MLflow fail fast.
+
+The next update tries again anyway, and a slow request would block the workspace's other commands.
+"""
 
 
 def main() -> None:

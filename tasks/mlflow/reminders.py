@@ -12,8 +12,8 @@ shows or publishes an experiment, it keeps a *reminder* file in the workspace, s
 4. If both processes die, the next command finds an unlocked reminder and ends the runs
    (`messenger.ending_left_runs`).
 
-Live runs carry the reminder's name in a tag, so a run that a later command has taken over is not
-ended.
+Each live run has a tag with the reminder's name. If a later command has taken over a run, the tag
+no longer matches, and the run is not ended.
 """
 
 from __future__ import annotations

@@ -6,8 +6,8 @@ hashes:
 
 1. It finds the runs that this workspace has published for the experiment (`owner`).
 2. A complete run with the expected hash is kept. Any other content is written to its live run, or
-   to a new run. The final status is set last, so a run that a kill left half written is never
-   mistaken for a complete run.
+   to a new run. The final status is set last. If the process is killed while it writes a run, that
+   run is therefore never mistaken for a complete run.
 3. The parent run holds the experiment's files, which the driver writes while the points are being
    published. The parent therefore starts as a live run without results, and is completed after the
    points.
@@ -15,8 +15,8 @@ hashes:
    outdated runs are deleted. If something cannot be copied, the old run is kept and marked as
    superseded.
 
-Nothing is deleted before its successor is complete, so publishing again finishes any work that a
-kill interrupted.
+Nothing is deleted before its successor is complete, so if a publication is killed, the next
+publication finishes its work.
 
 For example, going from 20 to 40 replicates changes the hash of every point. Each point gets a new
 MLflow run, and any tag that the user set on the old run is copied to the new run. A further
@@ -231,7 +231,7 @@ def publish_experiment(
 
 
 def _with_link(note: str, group: str, points: Sequence[str]) -> str:
-    """Prepend a link that compares the points to a description.
+    """Return the description, preceded by a link to the page that compares the points.
 
     Selecting the parent run in MLflow's table instead would include the parent in the comparison.
     """
@@ -342,8 +342,12 @@ def _upload(target: Target, run: RunInfo, texts: Mapping[str, str], folder: Path
 
 
 def _paths_to_upload(folder: Path) -> list[Path]:
-    """Return an experiment's folder, or its entries except the large run tables and Data Docs."""
-    # Hidden entries are unfinished.
+    """Return the paths to upload from an experiment's folder.
+
+    This is the whole folder, unless it has subfolders with the large run tables, the Data Docs or
+    unfinished files. In that case, it is all other entries of the folder.
+    """
+    # Hidden entries are still being written, or were never completed.
     large = [folder / TABLES, folder / DATA_DOCS, *folder.glob(f"{HIDDEN}-*")]
     if not any(map(Path.is_dir, large)):
         return [folder]
@@ -406,7 +410,9 @@ def delete_published(
     *,
     is_for_good: bool = False,
 ) -> int:
-    """Delete an experiment's MLflow runs. Return the number of others' runs with the same name.
+    """Delete an experiment's MLflow runs.
+
+    Runs with the same experiment name but a different owner are kept. Return their number.
 
     Args:
         tracking: The tracking settings.
@@ -451,7 +457,10 @@ def _purge(client: MlflowClient, group: str, owner: Owner) -> None:
 
 
 def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
-    """Delete runs, and their files in the workspace, which MLflow would keep until `mlflow gc`."""
+    """Delete runs and their files in the workspace.
+
+    MLflow itself would keep the files until the user runs `mlflow gc`.
+    """
     for run in runs:
         client.delete_run(run.info.run_id)
         address = urlsplit(run.info.artifact_uri)

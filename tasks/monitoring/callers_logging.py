@@ -68,7 +68,7 @@ class Relay(logging.Handler):
 
 @contextmanager
 def also_logging_to(file: logging.Handler) -> Iterator[None]:
-    """Send all `quorumlab.*` records at or above a handler's level to it during the block."""
+    """Make a handler receive all `quorumlab.*` records at or above its level during the block."""
     with _CHANGING:
         relay = (
             next((handler for handler in ROOT.handlers if isinstance(handler, Relay)), None)

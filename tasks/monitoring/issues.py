@@ -23,11 +23,14 @@ if TYPE_CHECKING:
 Severity = Literal["low", "medium", "high", "critical"]
 SEVERITIES: tuple[Severity, ...] = ("low", "medium", "high", "critical")
 RECEIVERS = "QUORUMLAB_ALERT_URLS"
-"""Variable with Apprise URLs (Slack, PagerDuty, email, ...). They are secrets, so not settings."""
+"""Environment variable with Apprise URLs (Slack, PagerDuty, email, ...).
+
+The URLs are secrets, so they are not part of the settings.
+"""
 REPEAT_SECONDS = 3600.0
 """Time before the same issue is reported again."""
 MIN_CALLS = 10
-"""Minimum number of calls for an error rate."""
+"""Minimum number of calls needed to compute an error rate."""
 MIN_RATES = 7
 """Minimum number of throughput checks needed to detect a drop."""
 MAX_RATES = 12
@@ -112,8 +115,8 @@ class Changes:
         """Return the response time, error rate and throughput drop since the previous call.
 
         `steps_per_second` is None while no run is executing. Because the points of a sweep differ
-        in speed, a drop counts only if throughput is lower in two consecutive checks than in every
-        earlier check that is kept.
+        in speed, a drop is reported only if two consecutive checks both measure a lower throughput
+        than all earlier checks that are still stored.
         """
         responses = [0.0]
         errors = [0.0]

@@ -68,7 +68,8 @@ def simulate_with_profilers(
         jobs: The runs to simulate.
         open_remote: Creates an object in another process, for partitioned simulations.
         clock: Returns the current time in seconds. It may raise `Interrupted`.
-        watch: Tracks which runs are executing. Runs that it left to other workers are skipped.
+        watch: Tracks which runs are executing. If it has handed a run back for another worker to
+            execute, that run is skipped.
     """
     for kind, group in groupby(jobs, key=lambda job: job[0].profile):
         part = list(group)

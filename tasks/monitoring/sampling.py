@@ -39,7 +39,10 @@ MAX_WAIT_SECONDS = 5.0
 MIN_RATE_SECONDS = 0.05
 """Minimum interval for a CPU usage rate. Shorter intervals are too imprecise."""
 OUTSIDE_WORKERS = set[psutil.Process]()
-"""Processes of a shared Ray instance that work only for this process, and count as its children."""
+"""The processes of a shared Ray instance that work only for this process.
+
+Their resource usage is measured as if they were children of this process.
+"""
 Resources = Mapping[str, float]
 """One sample: `time` in ms since 1970, `seconds` since the first sample, and the usage values."""
 
@@ -124,8 +127,8 @@ class ResourceUsage:
     def _processes(self) -> dict[psutil.Process, tuple[float, float]]:
         """Return the resident megabytes and CPU seconds of each process, this process first.
 
-        The seconds include those of exited children, because most forks for short runs start and
-        exit between two samples.
+        The seconds include those of exited children, because a process that is forked for a short
+        run usually starts and exits between two samples.
         """
         usage = {}
         family = list[psutil.Process]()

@@ -220,7 +220,7 @@ class Telemetry:
     def compiling(self) -> bool:
         """Record that a worker is compiling. Return whether this is the first such report.
 
-        Compilation counts as progress, and does not count as slow steps.
+        Compilation is treated as progress, and its duration is not attributed to the steps.
         """
         with self._lock:
             is_first = self._compiled is None

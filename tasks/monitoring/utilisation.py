@@ -18,9 +18,9 @@ from typing import Any
 from quorumlab.sim_core.ledger.operations import Operations
 
 MIN_SHARE = 0.1
-"""Minimum share of the time that workers must have waited for advice to be given."""
+"""Advice is given only if the workers were waiting for at least this share of the time."""
 MIN_SECONDS = 10.0
-"""Minimum waiting time, averaged over the workers, for advice to be given."""
+"""Advice is given only if the workers waited at least this many seconds on average."""
 LITTLE = "there is little to gain"
 ADVICE = {
     "start": "start-up took most of the rest: try more runs at once, or executor=processes",
@@ -51,7 +51,10 @@ class BatchExecution:
 
 @dataclass(frozen=True)
 class Utilisation:
-    """Worker utilisation. Shares are fractions of all workers' time until the last batch ended."""
+    """How busy the workers were.
+
+    Each share is a fraction of the total time of all workers, up to the end of the last batch.
+    """
 
     workers: int
     nodes: dict[str, float]
@@ -59,11 +62,11 @@ class Utilisation:
     seconds: float
     busy_share: float
     start_share: float
-    """Waiting for the first batch to begin."""
+    """The share of time spent waiting for the first batch to begin."""
     tail_share: float
-    """Waiting for the last batches to end."""
+    """The share of time spent waiting for the last batches to end."""
     between_share: float
-    """Waiting for the next batch."""
+    """The share of time spent waiting for the next batch."""
     advice: str
 
     def __str__(self) -> str:
@@ -133,7 +136,9 @@ def here() -> WorkerId:
 
 
 def _worker_slots(executions: Sequence[BatchExecution]) -> dict[WorkerId, WorkerId]:
-    """Map each worker to the first worker of its slot, so that replacements are not counted.
+    """Map each worker to the original worker that it replaces, or else to itself.
+
+    A dead worker and its replacements are then counted as one worker.
 
     >>> dead, new = WorkerId("a", 1), WorkerId("a", 2)
     >>> batches = [BatchExecution(0, 1, dead, 0.0, 4.0), BatchExecution(1, 1, new, 5.0, 9.0)]

@@ -37,7 +37,7 @@ MAX_FIGURE_BYTES = 500_000
 MAX_SENTENCES = 20
 MAX_PROBLEMS = 200
 MAX_COLUMNS = 4
-"""Maximum number of points shown as columns in the results table. More are shown as rows."""
+"""With at most this many points, each point is a column of the results table instead of a row."""
 MIN_LINE_SECONDS = 10.0
 """Minimum time between two progress lines in the log."""
 MAX_LINE_SECONDS = 600.0
@@ -117,10 +117,10 @@ class ProgressArtifact:
 
 
 def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | None = None) -> None:
-    """Show the answer in the flow run's log, which its page shows first, and as an artifact.
+    """Show the answer as an artifact, and in the log, which is the flow run's first tab.
 
-    The artifact also contains the tables and `links`, which maps titles to URLs. Each part is also
-    stored under a key, for programs to read.
+    The artifact also contains the tables and `links`, which maps titles to URLs. A script can also
+    fetch each part of the answer from Prefect by its artifact key.
 
     Raises:
         httpx.HTTPError: the server does not respond.

@@ -35,7 +35,10 @@ FLOWS = [FLOW, "model", "sweep", "quickstart", "study", "canary"]
 EXPERIMENT = "quorumlab.experiment"
 """The label with the name of a flow run's experiment."""
 IS_DONE = "quorumlab.experiment_is_done"
-"""Label of a flow run that may outlast its experiment, as for a scheduled study's verdict."""
+"""Label of a flow run that may continue after its experiment has ended.
+
+For example, the flow run of a scheduled study goes on to compute a verdict.
+"""
 PAGE = 200
 OPEN = [StateType.RUNNING, StateType.PENDING, StateType.CRASHED, StateType.CANCELLING]
 CANCELLED = [StateType.CANCELLING, StateType.CANCELLED]
@@ -80,7 +83,7 @@ def mark_experiment_done() -> None:
 
 
 def experiment_of_earlier_try() -> str | None:
-    """Return the name of the current flow run's experiment before a retry, or None."""
+    """If the current flow run is a retry, return its earlier experiment name, otherwise None."""
     run = _current_flow_run()
     name = (run.labels or {}).get(EXPERIMENT) if run is not None else None
     return name if isinstance(name, str) and run is not None and run.run_count > 1 else None

@@ -33,7 +33,10 @@ MAX_NAME_BYTES = 120
 MAX_ROWS = 250_000
 """Maximum number of rows in a file that several replicates share."""
 LEAST_ROWS = 250
-"""Each replicate counts as at least this many rows towards `MAX_ROWS`, which limits memory use."""
+"""When `MAX_ROWS` is applied, each replicate is treated as having at least this many rows.
+
+This limits the number of replicates in a file, and thus the memory use.
+"""
 
 
 def write_data_sets(
@@ -105,7 +108,10 @@ def _partition_name(key: str, value: object) -> str:
 
 
 def _folders_of_points(tables: RunTables) -> dict[str, Path]:
-    """Return each point's folder path, built from its label and the settings all points define."""
+    """Return the folder path of each point.
+
+    The path consists of the point's label, and of those settings that are defined in every point.
+    """
     points = {part.run.label: part.run.point for part in tables.parts}
 
     def is_usable(key: str) -> bool:

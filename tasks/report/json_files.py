@@ -30,7 +30,10 @@ from quorumlab.sim_core.text.escaping import for_json
 from quorumlab.sim_core.text.infinity import with_raw_infinity
 
 NULL_PARAMETER = re.compile(rb'"parameters\.(?:[^"\\]|\\.)*":null')
-"""Matches a null parameter, which may have been infinite. Only such documents are encoded twice."""
+"""Matches a parameter that was encoded as null, and so may have been infinite.
+
+A document is encoded a second time only if this pattern matches.
+"""
 ESCAPE = "quorumlab.json"
 """Name of the codec error handler that writes non-ASCII characters as JSON escapes."""
 ITEMS_AT_ONCE = 500
@@ -117,7 +120,7 @@ def write_json(path: Path, content: object) -> None:
     An iterator among the values of the top-level object is written as a list.
 
     A NaN or infinite result is written as null. An infinite parameter is written as 1e999, because
-    a parameter can also be None.
+    null would be read back as the parameter value None.
     """
     with writing_whole(path) as file:
         if isinstance(content, dict) and any(isinstance(v, Iterator) for v in content.values()):
@@ -128,7 +131,10 @@ def write_json(path: Path, content: object) -> None:
 
 
 def _members(content: dict[str, Any]) -> Iterator[bytes]:
-    """Yield the JSON of an object in chunks. Each chunk is cut from a one-member object's JSON."""
+    """Yield the JSON of an object in chunks.
+
+    Each chunk is made by encoding an object with a single member, and removing its braces.
+    """
     for index, (key, value) in enumerate(content.items()):
         yield b"," if index else b"{"
         is_long = isinstance(value, Iterator)

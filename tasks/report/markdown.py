@@ -14,8 +14,8 @@ MAX_WARNINGS = 20
 def findings_in_markdown(found: Findings, title: str = "# {}", figure: str = "") -> str:
     """Return the answer as Markdown.
 
-    The warnings come directly after the headline, so that a page that shows only the beginning
-    shows both.
+    The warnings come directly after the headline, so they are visible even if a page shows only the
+    beginning of the text.
 
     Args:
         found: The findings to format.

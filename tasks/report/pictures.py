@@ -31,7 +31,10 @@ def prepare_drawing() -> None:
 
 
 DRAWERS = PreparedPool(prepare_drawing, most=3)
-"""Drawing processes. Each takes almost a second to start, and a command can keep only 3 busy."""
+"""The helper processes that draw charts.
+
+Each takes almost a second to start, and a command cannot keep more than 3 of them busy.
+"""
 
 
 def write_pictures(

@@ -1,9 +1,9 @@
 """Apply the user's checks before the results are used to choose further runs.
 
 A search chooses its next points from the results so far. If runs were checked only at the end, it
-could spend its budget around a result that is then quarantined. So the critical checks are applied
-after each round, except those that more runs could still satisfy, such as a check with `mostly` or
-a mean over a point's runs.
+could spend its budget around a result that is then quarantined. The critical checks are therefore
+applied after each round. The exception is a check that could fail now but pass once there are more
+runs, such as a check with `mostly` or on the mean over a point's runs.
 
 `tasks/execution/rounds.py` applies the checks. `tasks/history/growth.py` uses them to determine
 whether changed expectations would have led to different runs.
@@ -25,7 +25,7 @@ from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
 def steering_checks(config: ExperimentConfig) -> list[OwnExpectation]:
-    """Return the critical checks whose failure no further run can undo.
+    """Return the critical checks for which a failure is final, even if more runs are added.
 
     The other checks are applied only after the last round.
     """

@@ -21,8 +21,8 @@ def imported_quietly() -> Iterator[Any]:
         warnings.simplefilter("ignore")
         import great_expectations
 
-        # The import sets this logger to INFO, whose records would reach a caller who asked for
-        # warnings only.
+        # The import sets this logger's level to INFO. A calling program would then receive INFO
+        # records even if it asked for warnings only.
         logging.getLogger("great_expectations.data_context.types.base").setLevel(logging.NOTSET)
         yield great_expectations
 

@@ -18,7 +18,10 @@ from enum import Enum, auto
 from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
 
 NAMES_ROWS = re.compile(r"expect_(column_(pair_)?values?|multicolumn|compound|select_column)_")
-"""Matches the expectations whose failures can be traced to specific rows, unlike a mean."""
+"""Matches the expectations whose failures can be traced to specific rows.
+
+This excludes, for example, an expectation about a column's mean.
+"""
 COMPARES_ROWS = (
     "expect_column_values_to_be_unique",
     "expect_compound_columns_to_be_unique",

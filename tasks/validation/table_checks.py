@@ -254,7 +254,10 @@ class TableChecks:
                 check.n_runs_without_rows += len(part.runs)
 
     def _count_selected(self, check: Check, part: Part) -> int:
-        """Count the rows that meet the expectation's condition, excluding nulls that it ignores."""
+        """Count the rows that meet the expectation's condition.
+
+        If the expectation ignores null values, rows with a null value are not counted.
+        """
         rows = part.rows[check.own.columns]
         if "column" in check.own.kwargs and "null" not in check.own.type:
             rows = rows.dropna(subset=str(check.own.kwargs["column"]))

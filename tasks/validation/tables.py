@@ -96,7 +96,10 @@ def read_table(
 
 
 def unseen_steps(runs: Sequence[Run], table: str) -> str | None:
-    """Return a caveat if a table omits steps, or None, so that a passed check is not overstated."""
+    """Return a caveat if a table omits some steps, otherwise None.
+
+    The caveat tells the user that a check did not cover every step.
+    """
     for run in runs:
         tables = descriptions(run.details)
         if table not in tables or tables[table].last_step is None or table.endswith(FINAL_AGENTS):

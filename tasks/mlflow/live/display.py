@@ -74,7 +74,7 @@ class _Place(NamedTuple):
 
 
 class Display:
-    """The live runs of an experiment. Data that one update cannot send is sent by the next."""
+    """The live runs of an experiment. If an update cannot send some data, the next one does."""
 
     def __init__(self, tally: Tally, tracking: TrackingConfig, reminder: Path) -> None:
         """Begin with nothing sent."""
@@ -86,7 +86,7 @@ class Display:
         self._runs: dict[int, RunInfo] = {}
         self._sent: dict[int, Mapping[str, float]] = {}
         self._waiting: dict[int, None] = {}
-        """An ordered set of the points in which runs have ended since the point was last sent."""
+        """An ordered set of the points to send. In each, a run has ended since it was last sent."""
         self._showing_error: set[str] = set()
         """The IDs of the MLflow runs whose description already shows an error."""
 
@@ -234,8 +234,8 @@ class Display:
 def end_runs(ledger: Ledger, file: Path) -> None:
     """End the MLflow runs that a reminder file refers to, and remove the file.
 
-    Live runs that no publication will ever complete are deleted, unless a user has added data to
-    them.
+    If no publication will ever complete a live run, the run is deleted, unless a user has added
+    data to it.
 
     Raises:
         QuorumlabError: MLflow cannot be reached from here, or the file is damaged.
@@ -249,8 +249,8 @@ def end_runs(ledger: Ledger, file: Path) -> None:
             runs = search_runs(client, reminder.group, BEGAN, reminder.tags[BEGAN])
             # Handle the parent last, because it is kept as long as it has children.
             for run in sorted(runs, key=lambda run: run.data.tags.get(KIND) == KINDS["experiment"]):
-                # No publication runs while we hold the client, but another command may have resumed
-                # a live run.
+                # No publication can be in progress while we hold the client, but another command
+                # may have resumed a live run.
                 is_resumed = is_live(run) and run.data.tags.get(SHOWN_BY, file.name) != file.name
                 if is_resumed or run.data.tags.get(MARK) != reminder.tags[MARK]:
                     continue

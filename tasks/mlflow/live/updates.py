@@ -29,13 +29,13 @@ from quorumlab.tasks.session import LOG, ProgressListener, Session
 EVERY_SECONDS = 10.0
 """Time before the first update, and between two updates."""
 MANY_POINTS = 20
-"""With at least this many points, a publisher saves time even if it must import everything."""
+"""Minimum number of points at which a publisher saves time even if it cannot be forked."""
 INTERRUPTED_SECONDS = 1.0
 """Replaces `END_SECONDS` after Ctrl-C."""
 
 
 class _Changes:
-    """A proxy for a listener that collects the keys of the runs that are planned or have ended."""
+    """Wraps a listener, and collects the keys of the runs that are planned or have ended."""
 
     def __init__(self, listener: ProgressListener) -> None:
         self._listener = listener
