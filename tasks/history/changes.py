@@ -123,7 +123,7 @@ def _with_same_outcomes(
     named = meanings_of(after).named
     sizes = {name: len(runs) for name, runs in earlier.items()}
     for runs in earlier.values():
-        # From the new runs, copy only the names that the user has given.
+        # From the new runs, copy only the list of metrics that the user has asked about.
         earlier_meanings = replace(meanings_of(runs), named=named)
         runs.reverse()
         while runs:
