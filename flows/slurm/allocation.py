@@ -30,8 +30,6 @@ READY = "the head is ready"
 FAILED = "the head has failed"
 WAIT_SECONDS = 300.0
 STOP_SECONDS = 20.0
-QUEUE_SECONDS = 86_400.0
-"""Time to wait for a small job, if a run does not fit on the driver's own nodes."""
 
 
 def cpus_of_this_node() -> int:
@@ -76,7 +74,7 @@ def executor_on_nodes(asked: ExecutorConfig, logs: Path) -> Iterator[ExecutorCon
     else:
         changes: dict[str, object] = {"kind": "ray_cluster"}
         if asked.wait_seconds is None:
-            changes["wait_seconds"] = QUEUE_SECONDS if asked.jobs else WAIT_SECONDS
+            changes["wait_seconds"] = WAIT_SECONDS
         if asked.jobs:  # small jobs can help only through Ray
             changes["min_nodes"] = None
         with _ray(n_nodes, logs) as address:

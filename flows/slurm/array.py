@@ -18,7 +18,7 @@ not matter that a site's `MaxArraySize` may spread them over several arrays.
 
 from __future__ import annotations
 
-import argparse
+import math
 import os
 import shlex
 import sys
@@ -29,25 +29,26 @@ from contextlib import contextmanager
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.flows.slurm.memory import memory_options
-from quorumlab.flows.slurm.options import USUAL_OPTIONS, largest_run_mb, split_options
+from quorumlab.flows.slurm.options import (
+    USUAL_OPTIONS,
+    Option,
+    largest_run_mb,
+    parse_options,
+    value_of,
+    words_of,
+)
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.system.folders.project import project_folder
 
-ONLY_FOR_THE_DRIVER = (
-    "-d --dependency",
-    "-b --begin",
-    "-H --hold",
-    "-W --wait",
-    "-N --nodes",
-    "-J --job-name",
-    "-o --output",
-    "-e --error",
-    "-D --chdir",
-)
+ONLY_FOR_THE_DRIVER = ("begin", "chdir", "dependency", "error", "hold", "output", "wait")
 """Options in `executor.sbatch` that the array does not inherit."""
+REFUSED_FOR_THE_ARRAY = {
+    "wait": "the driver would wait for the small jobs to end before it gives them any work",
+    "clusters": "the small jobs run on the driver's cluster",
+}
 
 
 def array_commands(executor: ExecutorConfig, plan: Plan, job: Job) -> list[list[str]]:
@@ -58,20 +59,26 @@ def array_commands(executor: ExecutorConfig, plan: Plan, job: Job) -> list[list[
     """
     if not executor.jobs:
         return []
-    if executor.array_sbatch:
-        user_options = split_options(executor.array_sbatch, "executor.array_sbatch")
-    else:
-        user_options = _inherited_options(split_options(executor.sbatch, "executor.sbatch"))
+    driver = parse_options(executor.sbatch, "executor.sbatch")
+    chosen = _array_options(executor.array_sbatch) if executor.array_sbatch else _inherited(driver)
+    clusters = value_of(driver, "clusters")
+    user_options = words_of(chosen, without=["clusters", "export", "job-name", "nodes"])
+    if clusters:
+        user_options.append(f"--clusters={clusters}")
+    # The head's address and token reach the small jobs as environment variables.
+    assignments = [part for part in value_of(chosen, "export").split(",") if "=" in part]
     options = [
         *USUAL_OPTIONS,
         f"--chdir={job.ray_logs}",
         "--output=job-%A_%a.out",
         *memory_options(user_options, largest_run_mb(plan.configs)),
         *user_options,
-        # These come last, because a small job cannot work without them.
-        *("--nodes=1", "--export=ALL", f"--job-name={name_of_array(job)}"),
+        "--nodes=1",
+        f"--export={','.join(['ALL', *assignments])}",
+        f"--job-name={name_of_array(job)}",
     ]
-    sizes = array_sizes(executor.jobs, client.max_array_size(_requested_clusters(user_options)))
+    limit = client.max_array_size(clusters or os.environ.get("SBATCH_CLUSTERS"))
+    sizes = array_sizes(executor.jobs, limit)
     return [[*options, f"--array=0-{size - 1}"] for size in sizes]
 
 
@@ -87,25 +94,32 @@ def array_sizes(n_jobs: int, limit: int | None) -> list[int]:
     if limit == 0:
         raise ConfigurationError(
             "this cluster allows no job arrays. Remove this setting, and ask for more CPUs or "
-            "nodes in "
-            "executor.sbatch",
+            "nodes in executor.sbatch",
             key="executor.jobs",
         )
     size = limit or n_jobs
     return [min(size, n_jobs - first) for first in range(0, n_jobs, size)]
 
 
-def _inherited_options(options: Sequence[str]) -> list[str]:
-    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
-    for names in ONLY_FOR_THE_DRIVER:
-        parser.add_argument(*names.split(), nargs="?")
-    return parser.parse_known_args(options)[1]
+def _array_options(array_sbatch: str) -> list[Option]:
+    key = "executor.array_sbatch"
+    options = parse_options(array_sbatch, key)
+    for option in options:
+        if reason := REFUSED_FOR_THE_ARRAY.get(option.name):
+            raise ConfigurationError(f"{reason}. Leave out {shlex.join(option.words)}", key=key)
+    return options
 
 
-def _requested_clusters(options: Sequence[str]) -> str | None:
-    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
-    parser.add_argument("-M", "--clusters", nargs="?")
-    return parser.parse_known_args(options)[0].clusters or os.environ.get("SBATCH_CLUSTERS")
+def _inherited(driver: Sequence[Option]) -> list[Option]:
+    """Return the options with which a small job is like one node of the driver's job."""
+    options = [option for option in driver if option.name not in ONLY_FOR_THE_DRIVER]
+    n_nodes = value_of(driver, "nodes").partition("-")[0]
+    n_tasks = value_of(driver, "ntasks")
+    if n_nodes.isdecimal() and n_tasks.isdecimal():
+        share = str(math.ceil(int(n_tasks) / max(1, int(n_nodes))))
+        options = [option for option in options if option.name != "ntasks"]
+        options.append(Option("ntasks", share, (f"--ntasks={share}",)))
+    return options
 
 
 def name_of_array(job: Job) -> str:

@@ -31,6 +31,7 @@ import psutil
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.flows.slurm.node import Node
+from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.tasks.execution.ray_nodes import TEMPORARY
 
@@ -93,8 +94,13 @@ def _await_reason_to_leave(job: Job, address: str) -> str:
     files = ActivityFiles(job.workspace)
     while head.is_alive():
         process_ids = {child.pid for child in psutil.Process().children(recursive=True)}
-        if not work.is_needed(files.read(job.name), process_ids):
-            return NO_WORK
+        try:
+            activity = files.read(job.name)
+        except (OSError, WorkspaceError) as error:  # NFS may refuse a file that is being replaced
+            print(f"the driver's activity cannot be read at present: {error}", flush=True)
+        else:
+            if not work.is_needed(activity, process_ids):
+                return NO_WORK
         time.sleep(POLL_SECONDS)
     return NO_DRIVER
 

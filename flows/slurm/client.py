@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 
 from quorumlab.flows.services.processes import MARKER
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
+from quorumlab.sim_core.text.early_warnings import warn_early
 
 ENDED = (
     "BOOT_FAIL",
@@ -72,12 +73,16 @@ def try_sbatch(options: Sequence[str], script: str) -> None:
         UserError: SLURM would refuse the array.
     """
     result = _call("sbatch", "--test-only", *options, given=script)
-    # The test also fails while nodes are down, but a real submission would wait for them.
-    if result.returncode and "Required node not available" not in result.stderr:
-        raise UserError(
-            "SLURM would not take the small jobs. Check executor.jobs and executor.array_sbatch.\n"
-            + result.stderr.strip()
-        )
+    if not result.returncode:
+        return
+    reason = result.stderr.strip()
+    # The test also fails while the nodes are down, but a real submission would wait for them.
+    if all(line.endswith(" not available") or "(down" in line for line in reason.splitlines()):
+        warn_early(f"SLURM could not start the small jobs at present: {reason}")
+        return
+    raise UserError(
+        f"SLURM would not take the small jobs. Check executor.jobs and executor.array_sbatch.\n{reason}"
+    )
 
 
 def max_array_size(clusters: str | None) -> int | None:
@@ -227,7 +232,7 @@ def _call(
     environment = {
         name: value
         for name, value in os.environ.items()
-        if name in FOR_EVERY_COMMAND or not name.startswith(hidden)
+        if name in FOR_EVERY_COMMAND or not (name.startswith(hidden) or name == "SBATCH_WAIT")
     } | dict(variables)
     return subprocess.run(  # noqa: S603
         command, input=given, env=environment, capture_output=True, text=True, check=False

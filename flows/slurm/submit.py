@@ -14,7 +14,6 @@ A caller that needs the results, such as a deployed flow, waits for the job with
 
 from __future__ import annotations
 
-import argparse
 import os
 import shlex
 import sys
@@ -29,7 +28,13 @@ from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.array import array_commands, array_script
 from quorumlab.flows.slurm.jobs import Job, Submission, active_jobs, as_stored
 from quorumlab.flows.slurm.memory import memory_options
-from quorumlab.flows.slurm.options import USUAL_OPTIONS, largest_run_mb, split_options
+from quorumlab.flows.slurm.options import (
+    USUAL_OPTIONS,
+    largest_run_mb,
+    parse_options,
+    value_of,
+    words_of,
+)
 from quorumlab.flows.slurm.status import about_the_end, describe
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
@@ -142,19 +147,18 @@ def _in_shell(options: Sequence[str], script: str) -> str:
 
 def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
     """Return the options of `sbatch`. The user's options come last, so they take precedence."""
-    user_options = split_options(config.executor.sbatch, "executor.sbatch")
+    parsed = parse_options(config.executor.sbatch, "executor.sbatch")
+    user_dependency = value_of(parsed, "dependency")
+    user_options = words_of(parsed, without=["dependency"])
     # The jobs of a workspace share one name, so that `singleton` lets them run one at a time.
     name = f"quorumlab-{content_hash(str(job.workspace.resolve()))[:8]}"
-    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
-    parser.add_argument("-d", "--dependency", nargs="?")
-    parsed, user_options = parser.parse_known_args(user_options)
     # `singleton` alone would miss the jobs to which the user has given another name.
     earlier = (client.words_for(active.submission.id)[0] for active in active_jobs(job.workspace))
-    after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), parsed.dependency])
+    after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), user_dependency])
     dependency = ",".join(after)
     # SLURM cannot mix "or" with "and". Such a job waits for the workspace's lock instead.
-    if "?" in (parsed.dependency or ""):
-        dependency = parsed.dependency
+    if "?" in user_dependency:
+        dependency = user_dependency
     results_mb = RUN_MB * (plan.n_in_all or len(plan.runs)) + POINT_MB * len(plan.labels)
     memory = memory_options(user_options, largest_run_mb(plan.configs), results_mb)
     return [

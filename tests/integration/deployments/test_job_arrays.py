@@ -1,12 +1,15 @@
 """The options of small jobs, and when such a job leaves. The nightly tests run them under SLURM."""
 
+import errno
 import shlex
 import socket
 
 import pytest
 
+from quorumlab.flows.slurm import array_job
 from quorumlab.flows.slurm.array_job import HeadWatch, WorkWatch
-from quorumlab.sim_core.runs.activity import Activity, Executing
+from quorumlab.flows.slurm.jobs import Job, Submission
+from quorumlab.sim_core.runs.activity import Activity, ActivityFiles, Executing
 from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 
@@ -69,6 +72,53 @@ def test_small_jobs_inherit_what_is_not_about_the_driver_unless_they_have_option
     assert not {"-N2", "--hold", "mine.log", "--dependency=afterok:7"} & set(array)
     (driver, array), _ = commands_of("executor.jobs=2", options, "executor.array_sbatch=-p a,b")
     assert ("a,b" in array, "lab" in array, "a,b" in driver) == (True, False, False)
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ("executor.sbatch=-Hp short", "-p short --nodes=1 --export=ALL"),
+        (
+            "executor.sbatch=-t5 --dep=afterok:7 --beg now+1hour --out=a.log",
+            "-t5 --nodes=1 --export=ALL",
+        ),
+        ("executor.sbatch=-N4 -n64", "--ntasks=16 --nodes=1 --export=ALL"),
+        (
+            "executor.sbatch=-M other --wait-all-nodes=1",
+            "--wait-all-nodes=1 --clusters=other --nodes=1 --export=ALL",
+        ),
+        ("executor.array_sbatch=--export=NONE,A=1 -c2", "-c2 --nodes=1 --export=ALL,A=1"),
+    ],
+)
+def test_options_are_understood_in_every_spelling(site, options, expected):
+    site("MaxArraySize = 1001")
+    (_, array), _ = commands_of("executor.jobs=2", options)
+    assert f"--output=job-%A_%a.out {expected} --job-name" in " ".join(array)
+
+
+@pytest.mark.parametrize(
+    "options",
+    ["executor.sbatch=--arr=0-9", "executor.array_sbatch=-vW", "executor.array_sbatch=-M other"],
+)
+def test_option_that_would_break_the_array_is_refused(site, options):
+    site("MaxArraySize = 1001")
+    done = call(*STUDY, "executor.jobs=2", options)
+    assert (done.code, "Leave out -" in done.err) == (2, True), done.err
+
+
+def test_job_outlives_an_error_of_the_file_server(tmp_path, monkeypatch):
+    job = Job(tmp_path / "jobs/1-1")
+    job.note(Submission("7", "study"))
+    with socket.create_server(("127.0.0.1", 0)) as head:
+
+        def read(*_):
+            head.close()
+            raise OSError(errno.ESTALE, "Stale file handle")
+
+        monkeypatch.setattr(ActivityFiles, "read", read)
+        monkeypatch.setattr(array_job, "POLL_SECONDS", 0)
+        address = f"127.0.0.1:{head.getsockname()[1]}"
+        assert array_job._await_reason_to_leave(job, address) == array_job.NO_DRIVER
 
 
 def activity(n_waiting=0, process_id=1, *, has_later_rounds=False):
