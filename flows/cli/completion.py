@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from typing import Any
 
 import typer
@@ -43,7 +44,11 @@ def _suggest_for_model(words: list[str], word: str) -> list[str]:
         return []
     from quorumlab.flows.cli.model_help import offer_for
 
-    offer = offer_for([typed.strip("'\"") for typed in words])
+    try:
+        arguments = shlex.split(" ".join(words))
+    except ValueError:  # the word is inside an open quote
+        return []
+    offer = offer_for(arguments)
     if word.startswith("parameters."):
         return [f"{key}=" for key in offer.parameters]
     return [f"+study={name}" for name in offer.groups["study"] if offer.has_users_model]

@@ -2,7 +2,7 @@
 
 In a project, or after `--model`, both offer that model's parameters and the project's studies, and
 leave out the choices of the built-in network. To learn the parameters, quorumlab imports the model in
-a child process, as `--cfg job` does. Nothing is written.
+a child process. It neither runs the model nor writes a file.
 """
 
 from __future__ import annotations
@@ -77,12 +77,18 @@ def _parse(words: Sequence[str]) -> tuple[argparse.Namespace, list[str]]:
 
 
 def _settings(options: argparse.Namespace, choices: Sequence[str]) -> dict[str, Any]:
-    from quorumlab.flows.config.compose import job_values
+    from quorumlab.flows.config.hydra_config import initialized
     from quorumlab.flows.config.overrides import choose_model
+    from quorumlab.flows.config.values import read_values
+    from quorumlab.sim_core.user_models.model import offered_parameters
 
     config_name = (options.config_name or "config").removesuffix(".yaml")
     overrides = [*choose_model(options.model, options.python), *choices]
-    return job_values(overrides, config_name=config_name)
+    with initialized(overrides, config_name) as (checked, _):
+        values, _ = read_values(config_name, checked)
+        if values["model"] == "external" and values.get("program"):
+            values["parameters"] = offered_parameters(values)
+    return values
 
 
 def _leaves(values: Mapping[str, Any], prefix: str) -> Iterator[tuple[str, Any]]:

@@ -57,6 +57,7 @@ from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.branching import ExternalBranching
 from quorumlab.sim_core.user_models.cluster import needs_of, on_node
 from quorumlab.sim_core.user_models.detection.detect import (
+    default_parameters,
     detected,
     with_binding,
     with_dictionaries,
@@ -349,6 +350,20 @@ def _with_todays_reading(values: dict[str, Any]) -> dict[str, Any]:
     if "collects_first" not in found.corrections:
         return values
     return values | {"binding": found.model_dump(mode="json") | {"guessed": list(stored.guessed)}}
+
+
+def offered_parameters(values: dict[str, Any]) -> dict[str, Any]:
+    """Return the model's parameters with their present values, for help and tab completion.
+
+    The model's file is imported, but the model is not run.
+
+    Raises:
+        ConfigurationError: the model cannot be loaded.
+    """
+    given = _settings_in(with_relative_reporters(values))
+    version = todays_version(given)
+    given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
+    return default_parameters(given, loaded_model_of(given)) | given.parameters
 
 
 def _settings_in(values: dict[str, Any]) -> ExternalSettings:

@@ -16,6 +16,7 @@ never mentions it.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import Any, NamedTuple
@@ -38,6 +39,7 @@ from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 LITERAL = "ast:literal_eval"
 SIMILAR = 0.8
 IN_A_FILE = "If it reads them from a file, set parameter_file=FILE, or templates=[FILE] with {{NAME}} in that file"
+INDEX = re.compile(r"-?[0-9]+")
 WAYS_OUT = {
     "script": f"A script's parameters are its constants. For arguments, use --model 'python FILE --NAME {{NAME}}'. {IN_A_FILE}",
     "command": f"A command takes parameters in braces, as in {{NAME}}. {IN_A_FILE}. For the constants of a Python script, use --model FILE.py",
@@ -138,7 +140,12 @@ def _merged(default: Any, given: Any, key: str = "parameters") -> Any:
     >>> _merged({"loads": [0.5, 0.5]}, {"loads": {"1": 0.7}})
     {'loads': [0.5, 0.7]}
     """
-    if isinstance(default, list) and isinstance(given, dict) and "".join(given).isdecimal():
+    if (
+        isinstance(default, list)
+        and isinstance(given, dict)
+        and any(map(INDEX.fullmatch, given))
+        and NUMBER_KEYS not in given
+    ):
         return _with_elements(default, given, key)
     if not _merges(default, given):
         return given
@@ -150,7 +157,7 @@ def _merged(default: Any, given: Any, key: str = "parameters") -> Any:
 def _with_elements(default: list[Any], given: Values, key: str) -> list[Any]:
     elements = list(default)
     for index, value in given.items():
-        if int(index) >= len(elements):
+        if not (INDEX.fullmatch(index) and -len(elements) <= int(index) < len(elements)):
             raise ConfigurationError(
                 f"the default list has {len(elements)} elements, and the first has the index 0. "
                 f"To change its length, set the whole list: '{key}=[...]'",

@@ -130,6 +130,23 @@ def detected(
     return settings
 
 
+def default_parameters(settings: ExternalSettings, loaded: LoadedModel) -> dict[str, Any]:
+    """Return a model's default parameters, without calling or starting the model.
+
+    Raises:
+        ConfigurationError: the model cannot be loaded, or the settings do not fit it.
+    """
+    description = described(loaded)
+    kind: Kind = "command" if description["form"] == "command" else "script"
+    method = ""
+    if not (description["form"] == "command" or description.get("may_be_started")):
+        kind, method, _ = _way_of(settings, loaded, {})
+    signature = loaded.signature_as(settings, kind, method)
+    seeds = SeedGuess(settings, signature, description.get("seed_words", []))
+    seed_names = [*filter(None, [seeds.first]), *seeds.further]
+    return recorded(settings.model_copy(update={"parameters": {}}), signature, kind, seed_names)
+
+
 def with_dictionaries(
     settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
 ) -> ExternalSettings:

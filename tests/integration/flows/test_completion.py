@@ -81,3 +81,27 @@ def test_help_describes_the_named_model_or_says_why_it_cannot(monkeypatch):
     write({"shop.py": "import no_such_library"})
     done = call("run", "--help", "--model", "shop.py:shop", columns=300)
     assert (done.code, "They are not known" in done.out) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("model", "expected"),
+    [
+        ("'sh sim.sh --rate {rate}'", ["parameters.rate="]),
+        ("script.py", ["parameters.BEDS="]),
+        ("stepped.py:Town", ["parameters.size="]),
+    ],
+)
+def test_completion_does_not_run_the_model(model, expected, tmp_path, monkeypatch):
+    (tmp_path / "project").mkdir()
+    monkeypatch.chdir(tmp_path / "project")
+    mark = f"__import__('os').system('touch {tmp_path}/ran')"
+    write(
+        {
+            "sim.sh": f"touch {tmp_path}/ran",
+            "script.py": f"BEDS = 3\n{mark}\nprint('wait:', BEDS)",
+            "stepped.py": f"class Town:\n    running = True\n    def __init__(self, size=2): {mark}\n    def step(self): pass",
+        }
+    )
+    assert suggestions(f"quorumlab run --model {model} parameters.", monkeypatch) == expected
+    assert call("run", "--model", "sh sim.sh", "--help").code == 0
+    assert not (tmp_path / "ran").exists()

@@ -84,6 +84,7 @@ def test_printed_wrapper_works(name, setting, by_hand):
 def test_index_sets_one_element_of_a_default_list():
     model = ("--model", "calls.py:with_rates", "experiment.replicates=1", "check_seed=false")
     assert ran(*model, "parameters.rates.1=5").runs[0]["metrics"]["result"] == 15
+    assert ran(*model, "parameters.rates.-2=5").runs[0]["metrics"]["result"] == 25
     refused = attempt(*model, "parameters.rates.2=5")
     assert "set the whole list: 'parameters.rates=[...]'" in refused.err
     assert ran(*model, "parameters.rates=[1,2,5]").runs[0]["metrics"]["result"] == 3
