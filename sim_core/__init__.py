@@ -20,6 +20,6 @@ machine). `compat` has what exists only for earlier releases.
 
 import sys
 
-from quorumlab.sim_core.system.machine.numba_cache import EngineFinder
+from quorumlab.sim_core.system.folders.numba_cache import EngineFinder
 
 sys.meta_path.insert(0, EngineFinder())
