@@ -81,7 +81,7 @@ class Records:
             )
 
     def cleaned(self, value: Any) -> Any:
-        """Return a run's error or details without local paths and the names of left-out files."""
+        """Return a run's error or details, after removing local paths and excluded files' names."""
         if isinstance(value, str):
             return self._names.removed(self._paths.removed(value))
         if not isinstance(value, dict):

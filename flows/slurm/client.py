@@ -81,7 +81,7 @@ def try_sbatch(options: Sequence[str], script: str) -> None:
         warn_early(f"SLURM could not start the small jobs at present: {reason}")
         return
     raise UserError(
-        f"SLURM would not take the small jobs. Check executor.jobs and executor.array_sbatch.\n{reason}"
+        f"SLURM would reject the job array. Check executor.jobs and executor.array_sbatch.\n{reason}"
     )
 
 

@@ -91,8 +91,8 @@ def with_speed(
     """Add the change in speed to a scheduled experiment, if the model's source code has changed.
 
     The model is also timed if the study's time budget has changed, so that points without a clear
-    verdict can get one. The experiment's results already have their verdict, so a failed timing
-    only adds a note.
+    verdict can get one. If the timing fails, only a note is added, because the
+    verdict on the results does not depend on speed.
 
     Args:
         night: the record of the scheduled experiment.

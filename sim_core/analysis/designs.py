@@ -88,7 +88,8 @@ def ends_of(factor: Factor) -> list[Any]:
 def _check_size(n_rows: int) -> None:
     if n_rows > MAX_ROWS:
         raise ConfigurationError(
-            f"up to {n_rows:,} points. The maximum is {MAX_ROWS:,}", key="design"
+            f"this design would create up to {n_rows:,} points. The maximum is {MAX_ROWS:,}",
+            key="design",
         )
 
 

@@ -55,7 +55,7 @@ class Reminder(BaseModel, frozen=True):
 
     @classmethod
     def of(cls, tracking: TrackingConfig, owner: Owner, group: str) -> Reminder:
-        """Return the reminder of an owner's runs in an MLflow experiment."""
+        """Return the record from which a later command can find and end an experiment's MLflow runs."""
         return cls(
             tracking=tracking,
             address_hash=_address_hash(tracking, owner.workspace),
@@ -95,7 +95,7 @@ class Reminder(BaseModel, frozen=True):
         """
         if not self._is_local and _address_hash(self.tracking, workspace) != self.address_hash:
             raise ConfigurationError(
-                "MLFLOW_TRACKING_URI has changed since that command, and names another server"
+                "MLFLOW_TRACKING_URI now names a different server from the one on which these runs were created"
             )
         return self.tracking
 
