@@ -8,6 +8,7 @@ import logging
 import os
 import re
 import sqlite3
+import traceback
 import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -43,7 +44,7 @@ CAUSES = {
     r"too many 429|error code 429|REQUEST_LIMIT_EXCEEDED": RATE_LIMIT,
     r"CERTIFICATE_VERIFY_FAILED": "its certificate is not trusted. Set MLFLOW_TRACKING_SERVER_CERT_PATH",
     r"SSLError": "it does not speak TLS as expected. Check for http or https in its address",
-    r"too many 5\d\d": "the server answers with errors. See its log",
+    r"too many 5\d\d|error code 50[234]": "the server answers with errors. See its log",
     r"Max retries exceeded": "the server does not answer",
     r"error code 401|UNAUTHENTICATED": "login required. Set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD",
     FORBIDDEN: "your login lacks the permission (status 403). If another user has an experiment of this "
@@ -148,17 +149,29 @@ def mlflow_client(
             else:
                 yield MlflowClient(tracking_uri=address)
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
-        reason = without_logins(_cause(str(error)))
+        reason = without_logins(_cause(error))
         raise failure(place=without_logins(address), reason=reason) from error
     finally:
         for logger, level in levels.items():  # the calling program may use MLflow too
             logger.setLevel(level)
 
 
-def _cause(error: str) -> str:
+def _cause(error: Exception) -> str:
     """Return the reason why a request failed. MLflow's messages look alike for most causes."""
-    matching_causes = (cause for pattern, cause in CAUSES.items() if re.search(pattern, error))
-    return next(matching_causes, error.strip().partition("\n")[0][:300])
+    message = f"{error} (error code {_http_status(error)})"
+    matching_causes = (cause for pattern, cause in CAUSES.items() if re.search(pattern, message))
+    return next(matching_causes, str(error).strip().partition("\n")[0][:300])
+
+
+def _http_status(error: Exception) -> int | None:
+    """Return the status of the response for which MLflow has raised an exception, if there is one.
+
+    If the response's body is a JSON object, as from many gateways, the exception has only that body.
+    The response is then still a local variable of the function that raised the exception.
+    """
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    response = frames[-1].f_locals.get("response") if frames else None
+    return getattr(response, "status_code", None)
 
 
 @contextmanager

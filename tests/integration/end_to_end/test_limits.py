@@ -108,10 +108,13 @@ TABLES = {
     "Parquet": (equal_values, "unpacks to more than 1 GiB"),
     "workbook": (stray_cell, "reaches to cell XFD1048576"),
     "nested": (lambda: b"[" * N + b"]" * N, "nested more than 50 deep"),
-    "short rows": (lambda: b"a," * N + b"a\n" + b"1,2\n" * N, "more than 100,000,000 cells"),
+    "short rows": (
+        lambda: b"a," * N + b"a\n" + b"1,2\n" * N,
+        "more than 100,000,000 of these cells",
+    ),
     "own columns": (
         lambda: json.dumps([{"m": {f"c{n}": 1}} for n in range(N)]).encode(),
-        "more than 100,000,000 cells",
+        "more than 100,000,000 of these cells",
     ),
 }
 

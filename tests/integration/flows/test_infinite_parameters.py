@@ -166,10 +166,10 @@ def test_none_leaves_the_others_numbers():
     assert done.to_frame()["limit"].fillna(-1).tolist() == [20, -1, INF]
 
 
-def test_what_only_looks_like_such_a_number_is_explained(capsys):
+def test_what_only_looks_like_such_a_number_is_explained():
     done = run(*ONCE, model="m.py:any_value", parameters={"limit": [20, math.nan]}, quiet=True)
     assert done.runs["y"].tolist() == [len("20"), len("nan")]
-    assert "limit has nan" in capsys.readouterr().err
+    assert any("limit has nan" in warning for warning in done.warnings)
     with pytest.raises(UserError, match="limit cannot be nan"):
         run(*QUICK, "parameters.limit=nan", model="m.py:f")
     write({"conf/study/s.yaml": STUDY + "parameters: {limit: inf}"})

@@ -30,7 +30,7 @@ PRIVATE_USE = {
     "great-expectations": "`ExpectationConfiguration`, and the identifiers of its stores in tasks/validation",
     "mesa": "patches of `collect` and `Model`, and the names in the worker's reading/mesa_names.py",
     "hydra-core": "its file source, override parser and error texts in flows/config",
-    "mlflow": "the paths in its tables, its view tags, links, `_hard_delete_run` and error texts in tasks/mlflow",
+    "mlflow": "the paths in its tables, its view tags, links, `_hard_delete_run`, error texts and the response behind an error in tasks/mlflow",
     "numba": "`numba.np.arraymath`, which workers load without SciPy; the state of its generators in the worker",
     "optuna": "the generation of a trial in sim_core/methods/search/sampler.py",
     "prefect": (

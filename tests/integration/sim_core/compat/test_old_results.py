@@ -28,6 +28,7 @@ def test_settings_of_the_model_give_the_old_numbers_also_after_a_resume(tmp_path
     assert call("verify", done.name, "--workspace", str(tmp_path)).code == 0
 
 
+@pytest.mark.filterwarnings("ignore:cost\\..* is now:FutureWarning")  # the release's own keys
 @pytest.mark.parametrize("name", cases.EXPERIMENTS)
 def test_designs_stopping_rules_and_costs_give_the_old_points_and_runs(name, tmp_path):
     done = run(*BASE, *cases.EXPERIMENTS[name], workspace=tmp_path, quiet=True)
