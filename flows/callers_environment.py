@@ -34,6 +34,7 @@ KEPT = (
 """These prevent outside requests. docs/reference/api.md lists them."""
 BORROWED = re.compile(
     r"_?(PREFECT|RAY|MLFLOW|QUORUMLAB|KMP)_.*|(?i:.*_proxy)|SSL_CERT_FILE|.*_CA_BUNDLE|HOME"
+    r"|PYTHONBREAKPOINT|SF_PARTNER"  # Ray and Great Expectations set these
 )
 """The variables that a call may change. Another thread of the caller may set any other variable."""
 Values = dict[str, str | None]
