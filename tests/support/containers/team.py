@@ -153,6 +153,7 @@ class PrefectApi:
         self.ask("PATCH", path, {"schedule": {"interval": 86_400, "anchor_date": soon}})
         wanted = {
             "deployments": {"id": {"any_": [deployment["id"]]}},
+            "flow_runs": {"tags": {"all_": ["auto-scheduled"]}},
             "sort": "EXPECTED_START_TIME_ASC",
         }
         wait_until(lambda: self.ask("POST", "flow_runs/filter", wanted))
