@@ -6,7 +6,7 @@ apiVersion: ray.io/v1
 kind: RayCluster
 metadata: {name: ray, namespace: quorumlab}
 spec:
-  rayVersion: 2.60.0
+  rayVersion: 2.61.0
   authOptions: {mode: token, secretName: ray}
   enableInTreeAutoscaling: true
   autoscalerOptions:
