@@ -212,8 +212,9 @@ def expect_metrics(config: ModelSettings, key: str, names: Collection[str]) -> N
     for name in filter(is_malformed, directed(names)):
         if name not in (*known, *metrics_of(found, config)):
             raise ConfigurationError(
-                f"cannot read {name!r}. {FORMS}. For arithmetic, name an outcome: outcomes.NAME=FORMULA. "
-                "If the model reports a metric of this name, declare it under metrics",
+                f"cannot read {name!r}. {FORMS}. For arithmetic, name an outcome: "
+                "outcomes.NAME=FORMULA. If the model reports a metric of this name, declare it "
+                "under the key `metrics`",
                 key=key,
             )
     if not found.metrics:

@@ -44,7 +44,7 @@ def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tupl
         last = max(of_agents, default=0)
         if every > 1 and any(step < last and step not in of_agents for step in of_model):
             raise UserError(
-                "the tables of the model and of its agents have kept different steps, so their rows "
+                "the model's table and the agents' table have kept different steps, so their rows "
                 "cannot be joined. Use collect.every=1"
             )
         for step in steps if every > 0 else steps[-1:]:

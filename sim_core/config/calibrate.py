@@ -57,7 +57,10 @@ class Noise(Frozen):
         owners = {"sd": "normal", "dispersion": "negative_binomial", "trials": "binomial"}
         for key, kind in owners.items():
             if getattr(self, key) is not None and self.kind != kind:
-                raise ValueError(f"{key} belongs to kind {kind}, not to {self.kind}")
+                raise ValueError(
+                    f"{key} belongs to kind {kind}, not to {self.kind}. Remove {key}, or change "
+                    "the kind of noise"
+                )
         if self.spread is not None and not _is_positive(self.spread):
             raise ValueError(
                 "sd and dispersion must be above 0. If you give a prior, give it a lower bound, "
@@ -221,7 +224,9 @@ class CalibrateConfig(Frozen):
     @model_validator(mode="after")
     def _check_complete(self) -> CalibrateConfig:
         if self.factors and not self.data:
-            raise ValueError("factors needs data to fit, such as calibrate.data=observed.csv")
+            raise ValueError(
+                "calibrate.factors needs data to fit, such as calibrate.data=observed.csv"
+            )
         if self.data and not self.factors:
             raise ValueError(
                 "name the settings to fit, with their priors, such as "

@@ -39,7 +39,10 @@ class ListDesign(Frozen):
     def _check_lists(self) -> ListDesign:
         lengths = {len(f) if isinstance(f, list) else None for f in self.factors.values()}
         if None in lengths or len(lengths) > 1:
-            raise ValueError("design=list takes lists of the same length, and no ranges")
+            raise ValueError(
+                "design=list takes lists of the same length, one for each factor. Ranges are not "
+                "allowed"
+            )
         return self
 
 

@@ -313,7 +313,10 @@ class ExecutorConfig(Frozen):
     @model_validator(mode="after")
     def _has_a_cluster_for_its_jobs(self) -> Self:
         if self.array_sbatch and not self.jobs:
-            raise ValueError("array_sbatch is for small jobs. Give their number in executor.jobs")
+            raise ValueError(
+                "array_sbatch is for the small jobs of a SLURM job array. Give their number in "
+                "executor.jobs"
+            )
         if self.jobs and self.submits_job and self.address != "auto":
             raise ValueError(
                 "with executor.jobs, the small jobs join the Ray cluster that the main job "

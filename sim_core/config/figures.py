@@ -59,9 +59,14 @@ class Figure(Frozen):
     @model_validator(mode="after")
     def _check_kind(self) -> Figure:
         if self.x == STEP and self.kind in ("heatmap", "box", "ecdf"):
-            raise ValueError(f"x: step cannot be drawn as {self.kind}. Use line or shares")
+            raise ValueError(
+                f"x: step cannot be drawn as {self.kind}. Use kind: line or kind: shares"
+            )
         if self.kind == "ecdf" and self.x is not None:
-            raise ValueError("an ecdf has the values of y on its horizontal axis. Move x to color")
+            raise ValueError(
+                "an ecdf has the values of y on its horizontal axis, so x cannot be set. Give "
+                "that factor as color instead"
+            )
         if self.kind == "shares" and (self.color or self.relative_to or self.log):
             raise ValueError(
                 "kind: shares does not support color, relative_to or log. To show another factor, "

@@ -44,7 +44,10 @@ def _with_free_names(outcomes: dict[str, str]) -> dict[str, str]:
     for name, text in outcomes.items():
         later.remove(name)
         if not name.strip() or name in {*COLUMNS, *RESOURCES, "seed", "model_seed"}:
-            raise ValueError(f"the tables of results use the name {name!r}. Choose another")
+            raise ValueError(
+                f"the tables of results use the name {name!r} already. Choose another name for "
+                "this outcome"
+            )
         for operand in parse_formula(Definition.of(text).formula).operands:
             if operand in later and Definition.of(outcomes[operand]).formula != operand:
                 raise ValueError(f"{name} uses {operand}. Put {operand} before {name}")

@@ -153,7 +153,7 @@ class _SteppedRun:
                 raise
             raise ModelFailed(
                 "the model reads settings.simulation.steps, so a run that gets more steps later "
-                "would be wrong. Add the line reads_horizon = True to its class"
+                "would be wrong. Add the line `reads_horizon = True` to the model's class"
             ) from error
         for name, (value, length) in _attributes(self._model).items():
             if name not in before or before[name][0] is not value or before[name][1] != length:

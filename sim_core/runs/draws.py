@@ -119,7 +119,8 @@ def check_draws(
             )
         if any(value != given[0] for value in given):
             raise ConfigurationError(
-                f"{key} is drawn, but the points also differ in it. Either draw it or sweep it",
+                f"{key} is drawn, but the points also differ in this setting. Either draw it or "
+                "sweep it",
                 key=place,
             )
         _expect_drawable(key, given[0], configs[0], place)
@@ -132,8 +133,8 @@ def check_draws(
             except ConfigurationError as error:
                 values = listed([f"{key}={value}" for key, value in drawn.items()])
                 raise ConfigurationError(
-                    f"draw {number} ({values}) is not allowed at point {label}: {error}. "
-                    "Give its distribution bounds with low and high, or integer: true",
+                    f"draw {number} ({values}) is not allowed at point {label}: {error}. Limit the "
+                    "distribution with low and high, or add integer: true",
                     key=place,
                 ) from error
 

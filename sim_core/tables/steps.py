@@ -51,7 +51,10 @@ def reduce_rows(cells: Cells, roles: Roles, reading: Reading, metrics: Sequence[
         return _of_several_rows(cells, roles, reading, metrics)
     for metric in metrics:
         if not cells.find(metric) and parse_expression(metric):
-            raise UserError(f"{metric} needs a row per step. If the table has that, pass --step")
+            raise UserError(
+                f"{metric} needs a row per step. If the table has such rows, pass --step with the "
+                "column that numbers the steps"
+            )
     columns = {metric: cells.frame[cells.columns([metric])[0]] for metric in metrics}
     values = {m: numbers_of(column, cells.decimal).tolist() for m, column in columns.items()}
     return Reduced(cells.frame, values, {}, ["each row is one run"])

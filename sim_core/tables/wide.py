@@ -105,7 +105,9 @@ def _methods(cells: Cells, request: Request) -> list[str]:
 
 def _of_methods(cells: Cells, methods: Sequence[str], request: Request) -> tuple[Cells, Request]:
     if request.points or len(request.metrics) > 1:
-        raise UserError("with a column per method, pass no --point and at most one --metric")
+        raise UserError(
+            "if the table has a column per method, pass no --point and at most one --metric"
+        )
     if request.seeds == (ROW,) and not cells.find(ROW):
         cells = replace(cells, frame=cells.frame.assign(**{ROW: cells.frame.index.astype(str)}))
     metric = next(iter(request.metrics), VALUE)

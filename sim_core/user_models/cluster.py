@@ -96,8 +96,8 @@ def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:
     if local := next(filter(NOT_FOR_NODES.match, lines), None):
         raise ConfigurationError(
             f"cluster nodes cannot use {shown(local)}, which refers to a local path. List each "
-            "file in requirements=[...]; "
-            "the project's own code is sent anyway",
+            "requirements file directly in requirements=[...]. You need not list the project's "
+            "own code, because quorumlab sends it to the nodes",
             key="requirements",
         )
     return [line for line in lines if line and not re.match(r"quorumlab(?![\w.-])", line)]

@@ -274,8 +274,8 @@ def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
     if names := _changed_inputs(store, version, version.start):
         raise ConfigurationError(
             "the ledger already has runs of this model with a different version of "
-            f"{listed(names)}. This workspace had not yet read the ledger when it copied the "
-            "model. Run the same command again"
+            f"{listed(names)}. This workspace is new, so quorumlab found those runs only after it "
+            "had taken its snapshot of the model. Run the same command again"
         )
 
 

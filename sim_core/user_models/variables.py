@@ -50,7 +50,10 @@ def _as_text(value: object) -> object:
 def _may_be_copied(names: tuple[str, ...]) -> tuple[str, ...]:
     for name in map(_as_name, names):
         if name in (*THREAD_COUNTS, HASH_SEED):
-            raise ValueError(f"results depend on {name}, so set {ENV_SET}.{name}=VALUE instead")
+            raise ValueError(
+                f"results depend on {name}, so it cannot be copied from your environment. Set "
+                f"{ENV_SET}.{name}=VALUE instead"
+            )
     return names
 
 

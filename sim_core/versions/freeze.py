@@ -236,7 +236,7 @@ def _declared(project: Project) -> set[Path]:
         files = set(files_at(absolute(os.path.expanduser(pattern), project.start)))
         if not files:
             raise ConfigurationError(
-                f"{pattern!r} matches no file from {project.start}. Name a file, a folder "
+                f"{pattern!r} matches no file, relative to {project.start}. Name a file, a folder "
                 "or a pattern with * and **",
                 key="inputs",
             )

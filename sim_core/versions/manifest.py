@@ -219,7 +219,8 @@ class RunInputs:
         if changed and os.environ.get(SHIPPED):
             raise ModelFailed(
                 f"{listed(changed)} on node {os.uname().nodename} is not what the experiment began "
-                "with. Give all nodes the same file. If it is not an input, add it to ignore=[...]"
+                "with. Give all nodes the same file. If the file is not an input of the model, "
+                "add it to ignore=[...]"
             )
         unchecked = [name for name, found in manifest.items() if found == TOO_MANY]
         return [

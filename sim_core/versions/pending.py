@@ -119,7 +119,8 @@ def _read(path: Path) -> Outputs | None:
         return None
     except (ValueError, TypeError, KeyError) as error:
         raise WorkspaceError(
-            f"{path} is damaged. Delete it: the files of that run are in run_files"
+            f"{path} is damaged. Delete it. The files that the run wrote are still in the folder "
+            "run_files"
         ) from error
 
 

@@ -124,8 +124,8 @@ def _panel(figure: Figure, source: Source) -> alt.TopLevelMixin:
     runs = values.with_values(_with_x(source, across), list(names), source.ledger)
     if len(theories) == len(names):
         raise UserError(
-            f"y: {some(theories)} is not a result, but follows from the settings. "
-            f"The results are {some(source.outcomes)}"
+            f"y: {some(theories)} is not a result of the runs, because it is computed from the "
+            f"settings alone. The results are {some(source.outcomes)}"
         )
     notes = [values.what_it_is(name, runs, source.series) for name in (*across, *names)]
     title = _title(figure, names)
@@ -162,7 +162,11 @@ def _with_entries(figure: Figure, source: Source) -> tuple[Figure, dict[str, str
     if is_category and suits_shares and figure.x != STEP:
         figure = figure.model_copy(update={"kind": "shares"})
     if figure.kind == "shares" and len(names) < 2 and not is_category:
-        raise UserError("kind: shares needs a category, a state of agents or a list as y")
+        raise UserError(
+            "kind: shares draws how a whole is divided, but y is a single quantity. Set y to a "
+            "list of several metrics, to a category (a result that is a string or an enum), or to "
+            "an attribute that holds each agent's state"
+        )
     if figure.kind in ("heatmap", "box") and len(names) > 1:
         raise UserError(f"kind: {figure.kind} draws one y. Choose one of {some(list(names))}")
     return figure, names
@@ -198,7 +202,10 @@ def _with_x(source: Source, across: Sequence[str]) -> Sequence[RunRecord]:
 
 def _over_steps(figure: Figure, names: dict[str, str], source: Source) -> alt.TopLevelMixin:
     if source.steps_of is None:
-        raise UserError("x: step needs an experiment. For a table, use y such as 'NAME[10]'")
+        raise UserError(
+            "x: step needs an experiment, and cannot be drawn from a table file. To draw one step "
+            "of a table, name the step in y, as in 'NAME[10]'"
+        )
     roles = roles_of(figure, source.points, source.settings, x_is_factor=False)
     labels = set(roles.layout.labels)
     examples = {run.label: run for run in source.finished if run.label in labels}

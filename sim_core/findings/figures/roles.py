@@ -111,8 +111,9 @@ class Roles:
         """
         if self.unbalanced:
             raise UserError(
-                f"kind: {kind} would mix points that have different values of {some(self.unbalanced)}. "
-                "Use that as color or facet, or select one value with where"
+                f"kind: {kind} would mix points that have different values of "
+                f"{some(self.unbalanced)}. Use that factor as color or facet, or select one of its "
+                "values with `where`"
             )
 
 
@@ -288,8 +289,8 @@ def controls_of(
     if lacking:
         raise UserError(
             f"relative_to: no control has the same {some([f.name for f in others])} as "
-            f"{some(lacking)}. Add these factors to relative_to, or leave those points out with "
-            "where"
+            f"{some(lacking)}. Add these factors to relative_to, or use `where` to leave those "
+            "points out"
         )
     return {label: partners[keys[label]] for label in labels}
 

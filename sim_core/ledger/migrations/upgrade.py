@@ -53,8 +53,8 @@ def _alembic_version(connection: Connection, place: str) -> int | None:
             return int(found)
     if taken := sorted(tables & {table.name for table in (VERSIONS, *all_tables())}):
         raise WorkspaceError(
-            f"{place} belongs to another program: quorumlab did not write its table {taken[0]}. "
-            "Nothing was changed. Give the ledger a database of its own"
+            f"{place} belongs to another program: it contains a table {taken[0]} that quorumlab "
+            "did not write. Nothing was changed. Give the ledger a database of its own"
         )
     return None
 

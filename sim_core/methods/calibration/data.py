@@ -215,7 +215,8 @@ def _value_columns(
     if len(names) > len(values) > 1:
         kind = min(set(names) - set(values))
         raise ConfigurationError(
-            f"column {shown(kind)} could belong to {listed(values)}. Name it like {values[0]}_{kind}"
+            f"column {shown(kind)} could belong to {listed(values)}. Rename it to show which "
+            f"column it belongs to, as in {values[0]}_{kind}"
         )
     return {name: name for name in values}
 

@@ -212,8 +212,9 @@ def _spread_of(
         return given, spread or USUAL_DISPERSION
     if n_open < max(FEWEST_FOR_SPREAD, len(own)) or values.std() == 0:
         raise ConfigurationError(
-            f"{n_open} of {len(own)} values of {metric} have no sd, and it cannot be fitted "
-            "from them. Give them an sd in the data, or set 'calibrate.noise={kind: normal, sd: ...}'",
+            f"{n_open} of {len(own)} values of {metric} have no sd, and the sd cannot be fitted "
+            "from these values. Give them an sd in the data, or set "
+            "'calibrate.noise={kind: normal, sd: ...}'",
             key=PLACE,
         )
     return given, Distribution(distribution="exponential", mean=float(values.std()))

@@ -111,7 +111,8 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
         )
     if len({each.step for each in ordered}) < len(ordered):
         raise ConfigurationError(
-            f"a running total has one value at each time, but {metric} has several. Choose with calibrate.rows"
+            f"a running total has one value at each time, but {metric} has several. Use "
+            "calibrate.rows to select one row for each time"
         )
     falls = sum(after.value < before.value for before, after in pairwise(ordered))
     if falls > max(1, len(ordered) / 5):

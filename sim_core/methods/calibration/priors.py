@@ -63,6 +63,6 @@ def _expect_data_fits(config: ExperimentConfig, n_steps: int) -> None:
     if 1 < n_steps <= last:  # a function of one step returns its series whole
         raise ConfigurationError(
             f"it has {data.reading}. But the runs have only {n_steps} steps. Set "
-            f"simulation.steps={last + 1}, or the length of a step with calibrate.per_step",
+            f"simulation.steps={last + 1}, or set the length of a step with calibrate.per_step",
             key="calibrate.data",
         )

@@ -98,7 +98,8 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
         if each.step is not None and np.isnan(column).all() and len(records) > 1:
             raise ConfigurationError(
                 f"the model reports no {each.metric} at step {each.step} ({fit.data.time} "
-                f"{each.time:g}). Let it run longer, leave the row out, or set calibrate.start and per_step",
+                f"{each.time:g}). Let the model run longer, leave that row out of the data, or set "
+                "calibrate.start and calibrate.per_step",
                 key=PLACE,
             )
     for metric in dict.fromkeys(each.metric for each in data if each.is_rise):

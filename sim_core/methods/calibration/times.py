@@ -155,7 +155,7 @@ def _expect_steps(clock: Clock, places: _Places, tolerance: float) -> None:
             example = "" if clock.dates is not None else f" (such as {_common_step(known):.10g})"
             raise ConfigurationError(
                 f"{where} falls between two steps ({place:.3g}). Set the length of a step with "
-                f"calibrate.per_step{example}, and the time of the first with calibrate.start"
+                f"calibrate.per_step{example}, and the time of the first step with calibrate.start"
             )
 
 

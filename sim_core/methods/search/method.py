@@ -65,7 +65,7 @@ class SearchMethod(Method):
         n_each = config.experiment.replicates
         if n_trials * n_each > config.limits.max_runs:
             raise ConfigurationError(
-                f"optimise.trials={n_trials} with {n_each} replicates each are "
+                f"optimise.trials={n_trials} with {n_each} replicates each would need "
                 f"{n_trials * n_each:,} runs, more than limits.max_runs={config.limits.max_runs}",
                 subjects=("optimise.trials",),
             )

@@ -123,8 +123,9 @@ def _read(file: Path) -> _Stored | None:
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else "it is damaged"
         raise WorkspaceError(
-            f"{file} cannot be read: {reason}. Restore it, or delete it. Without it, this workspace "
-            "no longer replaces or deletes its earlier records on a shared server"
+            f"{file} cannot be read: {reason}. Restore it, or delete it. If you delete it, this "
+            "workspace can no longer replace or delete the records that it has already written to "
+            "a shared server"
         ) from error
 
 

@@ -384,6 +384,6 @@ def _expect_no_step_settings(settings: ExternalSettings) -> None:
     ):
         if value is not None:
             raise ConfigurationError(
-                f"{key} is for a class that is run by step(), and {name_of(settings.program)} is "
-                "not. Remove this setting"
+                f"{key} is for a class that is run by step(), but {name_of(settings.program)} is "
+                "not run that way. Remove this setting"
             )

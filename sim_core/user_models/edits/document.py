@@ -115,7 +115,8 @@ class Document(ABC):
             if not is_same(value_at(values, path), wanted):
                 raise self._refusal(
                     path,
-                    f"the file would not hold this value as given. Use another, or {USE_TEMPLATE}",
+                    "the file would not hold this value as given: it would be read back as a "
+                    f"different value. Use another value, or {USE_TEMPLATE}",
                 )
 
 

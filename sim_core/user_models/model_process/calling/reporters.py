@@ -106,9 +106,9 @@ class Reporters:
                 signature.bind(*[None] * (1 + takes_result(function)))
             except TypeError:
                 raise BadReporter(
-                    f"{reporters.place_of(name)} takes {signature}, but a reporter gets one argument: "
-                    "the model, or what a function returns. If this function is not a reporter, "
-                    f"rename it to _{name}"
+                    f"{reporters.place_of(name)} takes {signature}, but a reporter gets one "
+                    "argument: the model, or its return value if the model is a function. If "
+                    f"{name} is not a reporter, rename it to _{name}"
                 ) from None
         return reporters
 

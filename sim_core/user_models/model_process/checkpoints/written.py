@@ -59,7 +59,7 @@ def restore(changes: Changes) -> None:
             # Writing through a link could change a file outside the private copy.
             if os.path.realpath(path.parent) != str(path.parent):
                 if mode:
-                    raise Unusable(f"{path.name} is behind a link now")
+                    raise Unusable(f"the path to {path.name} now leads through a symbolic link")
             else:
                 _put(path, mode, content)
 

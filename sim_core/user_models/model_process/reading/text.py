@@ -291,8 +291,9 @@ class ResultFile:
         key = f"collect.file={self.pattern}"
         if len(written) != 1:
             raise Unusable(
-                f"{key}: the run wrote {len(written) or 'no'} such files. Name one, starting from "
-                "the project's folder; * and ** match names and folders that vary"
+                f"{key}: the run wrote {len(written) or 'no'} such files. Name exactly one file, "
+                "relative to the project's folder. Use * and ** for file names and folders that "
+                "vary"
             )
         (path,) = written
         if path.stat().st_size > MAX_BYTES:
