@@ -2,7 +2,8 @@
 
 Prefect, Ray, MLflow and Great Expectations are configured through environment variables before they
 are imported. A variable that the user has already set is kept. Child processes inherit these
-settings. `callers_environment.py` removes them again when a Python call ends.
+settings. `callers_environment.py` removes the settings again when a call such as `quorumlab.run`
+ends.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ TABLES_FOLDER = "QUORUMLAB_TABLES"
 """The environment variable with the folder where the built-in model's processes share data.
 
 The folder holds data that is already parsed. The variable's name is repeated here rather than
-imported, because the model's settings are slow to import.
+imported from the model's settings, because those are slow to import.
 """
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 UNDELIVERABLE = Event()
@@ -159,7 +160,10 @@ def prepare_process() -> None:
 
 
 def correct_inherited_settings() -> None:
-    """Correct the proxies, certificates, addresses and folders that make libraries fail."""
+    """Correct inherited environment variables that would make libraries fail.
+
+    These are the variables for proxies, certificates, Prefect's address and home folders.
+    """
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or ""
     hosts = [host.strip() for host in direct.split(",") if host.strip()]
     if "*" not in hosts:
@@ -220,7 +224,7 @@ def is_in_flow() -> bool:
 
 
 def quiet_prefect_console() -> None:
-    """Remove Prefect's logs from the terminal; its UI shows them."""
+    """Keep Prefect's logs out of the terminal. They are still shown in Prefect's UI."""
     # If the server is down, log records may fail to be delivered.
     logging.raiseExceptions = False
     from prefect.logging.handlers import PrefectConsoleHandler

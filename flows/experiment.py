@@ -19,9 +19,9 @@ function, while `flows.flow_run.PrefectOrchestrator` runs the function as a Pref
 of the stages is therefore defined once, and applies with and without Prefect.
 
 A failed run does not stop the stages. The results that exist are written and published, and
-`RunFailed` is raised at the very end. During an extension, a run that already had a result may fail
-in its additional steps. In that case, the experiment's earlier result is restored, and the
-extension is reported under another name.
+`RunFailed` is raised at the very end. When a stored experiment is extended, a run that already had
+a result may fail in its additional steps. In that case, the experiment's earlier result is
+restored, and the extension is reported under another name.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ def run_experiment(
     Raises:
         UserError: the configuration, a data file or the workspace cannot be used.
         ServiceUnavailable: a required service does not start.
-        RunFailed: a run failed, or broke the protocol.
+        RunFailed: a run failed, or was quarantined because it failed a check.
     """
     if not execute:
         name = config.experiment.name or plan_experiment(config, points).name
@@ -209,7 +209,10 @@ def report_experiment(
 
 @contextmanager
 def _running(session: Session, plan: Plan) -> Iterator[None]:
-    """Export an experiment's telemetry during the block, and record an interruption."""
+    """Export an experiment's telemetry during the block. If the block raises, record that.
+
+    The ledger then shows the experiment as interrupted, unless another process has taken it over.
+    """
     LOG.info("experiment begins: %d points, %d runs", len(plan.labels), len(plan.runs))
     attributes: dict[str, str | int] = {"key": plan.key, "executor": session.config.executor.kind}
     attributes |= {"points": len(plan.labels), "runs": len(plan.runs)}

@@ -11,7 +11,7 @@ ledger (`sim_core.ledger.extensions`). That state is restored in three cases:
   unfinished extension that raised the replicates from 5 to 50.
 - The user runs the earlier command again, which `tasks.history.name_use` recognises.
 
-`way_back` returns the advice that tells the user about the last two options.
+`way_back` returns advice that explains the last two cases to the user.
 
 An extension is moved to another name only if its failure would cost the user existing results. If
 just one of many additional replicates fails, the extension keeps its name, so that the results of
@@ -38,7 +38,7 @@ SIZES = ("simulation.steps", "experiment.replicates", "experiment.seeds", "calib
 
 
 class ExtensionFailed(RunFailed):
-    """An extension failed in runs that already had a result.
+    """An extension failed, because runs that already had a result failed in their extra steps.
 
     The extension has been kept as a separate experiment.
     """

@@ -9,7 +9,8 @@ arguments stay in this process, in a `FlowWork`.
 `run_named_as_flow` starts a flow run, in which `run_in_flow` calls `flows.experiment` with a
 `PrefectOrchestrator`. If Prefect's server stops in the middle of an experiment, the runs continue,
 but Prefect raises an exception when the flow ends. `FlowWork` records how the experiment itself
-ended, so the user gets the experiment's outcome and only a warning about the server.
+ended, so the user still gets the experiment's outcome, and the server's failure causes only a
+warning.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ from quorumlab.tasks.prefect.stages import BothLogs
 from quorumlab.tasks.session import LOG, ProgressListener
 
 MAX_RECORD_BYTES = 400_000
-"""By default, a Prefect server refuses parameters of more than 512 KiB."""
+"""The size limit for a flow run's parameters. By default, Prefect refuses more than 512 KiB."""
 
 
 class PrefectOrchestrator(Orchestrator):
@@ -133,7 +134,7 @@ class PrefectOrchestrator(Orchestrator):
 
 @dataclass
 class FlowWork:
-    """The work of a flow run, and how far that work got.
+    """What a flow run has to do, and how far it has got.
 
     This state is kept in the process, so that it is available even if Prefect's server is down.
     """

@@ -2,8 +2,9 @@
 
 A sweep needs processes for Prefect's server, Great Expectations, MLflow, plotting and the workers.
 These processes share most of their libraries, so the driver imports the libraries once and forks
-the processes (see `tasks.fork_servers`). Prefect's server and Great Expectations take longest to
-import their remaining code, so they start immediately, while the model is being loaded and tested.
+the processes (see `tasks.fork_servers`). The processes for Prefect's server and Great Expectations
+take longest to import their remaining code, so they are started immediately, while the model is
+being loaded and tested.
 
 Nothing here writes to the workspace, because the settings have not been validated yet.
 

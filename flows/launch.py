@@ -1,10 +1,11 @@
-"""The steps from a composed study to its results, which all entry points share.
+"""The steps that all entry points share, from a composed study to its results.
 
 The command line, Python, Prefect's forms, schedules and SLURM's jobs all go through the same steps:
 
 1. *Compose* (`flows.config.compose`): Hydra merges the settings, and a sweep becomes points.
-2. *Bind* (`Preparation.complete`, within composing): the model's project is frozen and the model is
-   briefly tested, because its parameters and their defaults are part of the settings.
+2. *Bind* (`Preparation.complete`, within composing): quorumlab takes a snapshot of the project and
+   briefly tests the model. This happens so early because the model's parameters and their defaults
+   are part of the settings.
 3. *Plan* (`prepare`): the points become runs. The experiment's key is derived from the run keys.
 4. *Name* (`prepare`): the experiment gets its name, and is compared with any stored experiment of
    that name, to decide whether to continue the stored experiment or to start over. The stage
@@ -165,8 +166,8 @@ def launch_study(
         may_ask: Whether the user may be asked about a name conflict. See `prepare`.
         terminal: Shows the progress and the answer.
         waits: If false, return as soon as SLURM has accepted the job.
-        as_submitted: If a SLURM job has adapted some settings to its nodes, the values that the
-            user originally submitted. See `Session.as_submitted`.
+        as_submitted: The original values of any settings that a SLURM job has adapted to its nodes.
+            See `Session.as_submitted`.
 
     Returns:
         The name under which the results are stored, and the error if runs failed (otherwise None).

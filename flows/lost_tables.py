@@ -3,7 +3,7 @@
 The runs are simulated again, and the stored hashes prove that the new tables equal the lost tables.
 
 The tables are restored in place. Storing the runs as a new attempt would change the recorded times
-of a finished experiment. If the model ignores its seed, it would change the results too.
+of a finished experiment. If the model ignores its seed, a new attempt would change the results too.
 `flows/experiment.py` calls this module.
 """
 

@@ -36,7 +36,7 @@ NOT_UNDERSTOOD = re.compile(
 
 @contextmanager
 def explained(overrides: Sequence[str]) -> Iterator[None]:
-    """Turn errors of Hydra and OmegaConf in the block into an error that names the override.
+    """Convert a Hydra or OmegaConf error in the block to an error that names the override.
 
     Raises:
         ConfigurationError: Hydra cannot compose a configuration from the overrides.
@@ -143,7 +143,7 @@ def _describe_key(override: str) -> str:
 
 @lru_cache
 def owners_of(key: str) -> list[str]:
-    """Return the config group choices that define the given key.
+    """Return the config group options that define the given key.
 
     >>> owners_of("adversary.join_step"), owners_of("adversary.shar")
     (['adversary=sybil'], [])

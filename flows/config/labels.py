@@ -29,7 +29,7 @@ def shortened_paths(overrides: set[str]) -> dict[str, str]:
 
 
 def label_of(override: str, change_section: str | None = None) -> str:
-    """Return a label for an override: the name of a group choice, or a key with its value.
+    """Return a label for an override: a config group option's name, or a key with its value.
 
     >>> label_of("policy=strict"), label_of("policy.limit=0.2"), label_of("walk.drift=-1")
     ('strict', 'limit-0.2', 'drift--1')

@@ -1,12 +1,12 @@
-"""Support keys with characters that Hydra's grammar lacks, such as `parameters.p.Birth rate`.
+"""Support keys with characters that Hydra does not accept, such as `parameters.p.Birth rate`.
 
 A model's parameters can have any name, but Hydra accepts only keys of ASCII letters, digits, `_`
-and `-`. For such a *foreign* override, Hydra parses only the value, and quorumlab sets the key
-afterwards.
+and `-`. An override whose key contains other characters is called *foreign*. Hydra parses only its
+value, and quorumlab sets the key afterwards.
 
 A name may be written with or without quotes: `parameters.p."Birth rate"`. Quotes are required only
 if the name contains `=` or `.`, or ends with a space. The rest of the code splits overrides at
-these characters, so they are replaced by look-alike characters until the key is set.
+these characters, so within a name they are replaced by look-alike characters until the key is set.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import re
 _WORD = r"(?:[A-Za-z_$][\w$-]*|0|[1-9]\d*)"
 OF_HYDRA = re.compile(rf"\+*{_WORD}(\.{_WORD})*\s*", re.ASCII)
 IN_A_SECTION = re.compile(r"\+*\w+\.")
-"""The start of a key in a section. In other keys, `/` and `@` choose a group and its package."""
+"""The start of a key in a section. Elsewhere, `/` and `@` name a config group and its package."""
 QUOTED_NAME = r""""(?:[^"\\]|\\.)+"|'(?:[^'\\]|\\.)+'"""
 NAME = re.compile(rf"\.(?:(?P<quoted>{QUOTED_NAME})(?=[.=])|[^.=]*)")
 SIGNS = "=."

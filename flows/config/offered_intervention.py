@@ -7,18 +7,19 @@ such as
 
 If these lines applied automatically, every run would set the tax to 0 at step 5, even in a sweep of
 `parameters.tax`. They are therefore only defaults: the file *offers* the intervention. The defaults
-take effect when something else sets a key of the section: an override (from the command, a study's
-point, a form or Python), another file, a factor, or a column of a table. A key also counts as set
-if its interpolation depends on a key that is set.
+take effect when something else sets a key of the section `intervention`. That can be an override
+(from the command, a study's point, a form or Python), another file, a factor, or a column of a
+table. A key also counts as set if its interpolation depends on a key that is set.
 
     model=market parameters.tax=0.1,0.2     no intervention, and the run keys of the plain model
     model=market intervention.tax=0,0.1     tax is set at step 5
     model=market intervention.step=10       tax is set to 0 at step 10
 
-Once any key of the section is set, all its defaults apply. The values may together describe one
-policy, and a form shows all of them. `load_values` (`values.py`) decides for each point, so a
-study's baseline stays without an intervention. Stored settings contain only interventions that
-apply, so the decision is never repeated for them.
+Once any key of the section is set, all its defaults apply. This is because the values may together
+describe one policy, and a form shows all of them. `load_values` (`values.py`) decides separately
+for each point whether the intervention applies, so a study's baseline can stay without one. Stored
+settings contain only interventions that apply, so the decision is never repeated for stored
+settings.
 """
 
 from __future__ import annotations
@@ -46,14 +47,14 @@ Values = dict[str, Any]
 def without_offer(
     values: Values, config_name: str, overrides: Sequence[str], complete: Callable[[Values], Values]
 ) -> Values:
-    """Return the composed values. If only the model's file sets the intervention, remove it.
+    """Return the composed values, without the intervention if only the model's file sets it.
 
     Args:
         values: The composed values.
         config_name: The name of the primary file in `conf/`.
         overrides: The overrides from which the values were composed.
-        complete: Adds the model's parameters to the values. They are needed to find the keys that
-            the columns of a table set.
+        complete: Adds the model's parameters to the values. The parameters are needed to find the
+            keys that the columns of a table set.
     """
     section = values.get(SECTION)
     if values["model"] != "external" or not isinstance(section, dict):
@@ -80,7 +81,7 @@ def without_offer(
 
 
 def say_if_only_offered(config: ExperimentConfig, points: Sequence[Point] = ()) -> None:
-    """Print a note if no point uses the offered intervention.
+    """Print a note if the model's file declares an intervention that no point uses.
 
     The user may have expected the intervention in the model's file to apply automatically.
     """

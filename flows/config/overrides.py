@@ -41,7 +41,7 @@ MAX_NESTING = 20
 """Maximum depth of brackets and keys. The schema needs five."""
 CONFIG_NAME = re.compile(r"[A-Za-z0-9_-]+(/[A-Za-z0-9_-]+)*")
 INTERPOLATION = re.compile(r"\$\\*\{")
-"""Hydra removes backslashes before OmegaConf looks for interpolations."""
+"""Matches `${`, even with backslashes after the `$`, because Hydra removes those backslashes."""
 ENVIRONMENT = re.compile(r"\$\\*\{\s*(oc\.)?env\s*\\*:")
 NUMERIC_NAME = re.compile(r"(\+*(?:experiment\.name|comparison\.baseline)=)(\d[\w.-]*)")
 IS_MODEL = re.compile(r"(?m)^(program:|# *@package +_global_)")
@@ -62,7 +62,8 @@ def check_overrides(
     """Check overrides, and separate the workspace from the other overrides.
 
     The workspace bypasses Hydra, because paths may contain characters that have a meaning in
-    Hydra's grammar. QUORUMLAB_WORKSPACE sets the workspace unless an override does.
+    Hydra's grammar. If no override sets the workspace, the environment variable QUORUMLAB_WORKSPACE
+    is used.
 
     Returns:
         The checked overrides without the workspace, and a dictionary that has the key `workspace`
@@ -196,7 +197,9 @@ def override_value(value: object) -> str:
 
 
 def choose_model(model: str | None, python: Path | None = None) -> list[str]:
-    """Return the overrides for a model: a choice of `conf/model`, or a program of the user's.
+    """Return the overrides that select a model.
+
+    `model` is either an option of the config group `conf/model`, or the user's own program.
 
     Raises:
         ConfigurationError: the model's file does not exist.
@@ -254,7 +257,7 @@ def refuse_hostile(overrides: Iterable[Any], *, source: str = "") -> None:
 
     Args:
         overrides: The overrides to check.
-        source: A prefix for the error message that tells where the overrides come from.
+        source: A prefix for the error message that says where the overrides come from.
 
     Raises:
         ConfigurationError: an override is not a plain string, is too long, or refers to a file
@@ -335,7 +338,10 @@ def as_name(text: str) -> str:
 
 
 def choices_of(group: str, below: str = "") -> list[str]:
-    """Return the choices of a group: files in `conf/`, or in a folder below it, and plug-ins."""
+    """Return the options of a config group: its plug-ins, and the files in its folder.
+
+    If `below` names a subfolder of the group's folder, the files are taken from that subfolder.
+    """
     prefix = f"{below}/" if CONFIG_NAME.fullmatch(below) else ""
     names = [
         prefix + name

@@ -1,4 +1,4 @@
-"""List a project's registered models, and advise on a command that has not chosen a model."""
+"""List a project's registered models, and give advice when a command has not chosen a model."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def how_to_choose() -> str:
 
 
 def warn_of_other_model(config: ExperimentConfig, overrides: Sequence[str]) -> None:
-    """Warn if the command falls back to the built-in model although the project has its own."""
+    """Warn if the command falls back to the built-in model although the project has a model."""
     keys = {word.lstrip("+").partition("=")[0].partition(".")[0] for word in overrides}
     network_keys = {"model", "study", *config.settings.model_fields} - {"simulation"}
     if config.model == FIRST_MODEL and keys.isdisjoint(network_keys) and registered_models():

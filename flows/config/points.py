@@ -2,10 +2,11 @@
 
 A sweep is combined with every named point. For example, `-m parameters.tills=1,2` and a study with
 the points `calm` and `busy` give `calm_tills-1`, `busy_tills-1`, `calm_tills-2` and `busy_tills-2`.
-These are called *scenarios* here. A design then replaces each scenario with the design's rows.
+These combinations are called *scenarios* here. If there is a design, each scenario is then replaced
+by one point for each row of the design.
 
-A named point may have a sweep or a design of its own. The study then has *parts*, whose points are
-concatenated:
+A named point may have a sweep or a design of its own. The named points are then called the *parts*
+of the study, and the points of all parts are concatenated:
 
     points:
       grid: ["parameters.buffer=1,2", "parameters.retries=1,2"]
@@ -44,7 +45,10 @@ from quorumlab.sim_core.runs.point_maker import changed_settings
 
 
 class Scenario(NamedTuple):
-    """One combination of the command's sweep, joined with one combination of a named point."""
+    """One combination of the command's sweep, joined with one combination of a named point.
+
+    A named point has several combinations if its own overrides contain a sweep.
+    """
 
     point: Point
     name: str
@@ -59,7 +63,7 @@ class StudyPoints(NamedTuple):
 
     points: list[Point]
     aliases: Mapping[str, str]
-    """Maps other names to labels, such as the name of a part to the part's first point."""
+    """Maps aliases to point labels. For example, a part's name stands for its first point."""
 
 
 def scenarios_of(
@@ -161,7 +165,7 @@ def first_settings(study: Mapping[str, list[str]]) -> list[str]:
 def points_of(
     config: ExperimentConfig, config_name: str, common: list[str], scenarios: Sequence[Scenario]
 ) -> StudyPoints:
-    """Return the points of the scenarios, replacing a scenario that has a design with its rows.
+    """Return the points of the scenarios. A scenario with a design gives a point per design row.
 
     Args:
         config: The base configuration.
@@ -240,7 +244,7 @@ def _expect_distinct(points: Sequence[Point]) -> None:
 
 
 def with_shared_points_once(config: ExperimentConfig, study: StudyPoints) -> StudyPoints:
-    """Merge the points of different parts that would produce the same runs.
+    """Merge points that belong to different parts of a study but would produce the same runs.
 
     Any other duplicate points are rejected later, during planning.
     """

@@ -54,7 +54,7 @@ class ProjectFile:
 
 
 class ProjectSearchPath(SearchPathPlugin):
-    """Puts the user's folders before the package's, for quorumlab's compositions only."""
+    """Makes Hydra search the user's folders before the package's, only when quorumlab calls it."""
 
     def manipulate_search_path(self, search_path: ConfigSearchPath) -> None:
         """Add the user's folders to Hydra's search path."""
@@ -142,8 +142,9 @@ def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
     """Make the user's folders readable to any Hydra instance that is initialised in the block.
 
     Raises:
-        ConfigurationError: raised in the block. The message is prefixed with the files that set the
-            offending keys, except for keys that `overrides` set.
+        ConfigurationError: the block raised this error. Its message is prefixed with the names of
+            the files that set the offending keys. Keys that `overrides` set are not traced to a
+            file.
     """
     for plugin in (ProjectSource, ProjectSearchPath):
         Plugins.instance().register(plugin)
@@ -162,7 +163,7 @@ def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
 
 
 def files_read() -> list[ProjectFile]:
-    """Return the user's files that Hydra has read in the enclosing `project_files`."""
+    """Return the user's files that Hydra has read in the enclosing `project_files` block."""
     return list(_read.get({}).values())
 
 
@@ -186,7 +187,7 @@ def _causes(error: BaseException | None) -> Iterator[BaseException]:
 
 
 def _keys_in(error: BaseException, file: ProjectFile) -> Iterable[str]:
-    """Return the keys and groups that an error of quorumlab, Pydantic or Hydra refers to."""
+    """Return the keys and config groups named in an error from quorumlab, Pydantic or Hydra."""
     match error:
         case ConfigurationError(code="unknown-parameter" | "misspelt-parameter"):
             return [error.key, *(f"parameters.{name}" for name in error.subjects)]
@@ -202,7 +203,7 @@ def _keys_in(error: BaseException, file: ProjectFile) -> Iterable[str]:
 
 
 def _is_about(error: ConfigurationError, file: ProjectFile, typed: set[str]) -> bool:
-    """Return whether an error is about the file, or about a key that it sets."""
+    """Return whether an error is about the file, or about a key that the file sets."""
     named = {key for cause in _causes(error) for key in _keys_in(cause, file) if key}
     message = " ".join(str(cause) for cause in _causes(error) if isinstance(cause, HydraException))
     keys = [re.sub(r"^points\.\s+", "points.", f"{key}.") for key in file.values]

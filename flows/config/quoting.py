@@ -34,7 +34,7 @@ CLOSING = (")", "]", "}")
 
 
 class UnreadableValue(ConfigurationError):
-    """Values that Hydra cannot read as they are written."""
+    """The error for override values that Hydra cannot read as they are written."""
 
     def __init__(self, overrides: Sequence[str]) -> None:
         """Suggest a correction of the first override, for a study's file or a Python call."""
@@ -129,7 +129,7 @@ def _corrected_value(text: str) -> str:
 
 
 def _is_nested(text: str) -> bool:
-    """Return whether the first bracket is closed by the last character, unlike in `[a] or [b]`."""
+    """Return whether the last character closes the first bracket (false for `[a] or [b]`)."""
     depths = accumulate((token in OPENING) - (token in CLOSING) for token in TOKEN.findall(text))
     *inner, last = depths
     return last == 0 and all(depth > 0 for depth in inner)

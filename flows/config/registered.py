@@ -6,9 +6,9 @@ rights of Prefect's worker, on that worker's host. A free choice of program or p
 person execute code or read files there (see SECURITY.md).
 
 Values from a form are therefore treated as data: they cannot choose a program, and can choose only
-files that the project declares. `Registration.check` tests one value, and `refuse_untrusted` a
-whole configuration. The flows in `flows/deployed/` call them, and `model_form.py` there offers only
-fields that fit these rules.
+files that the project declares. `Registration.check` tests one value, and `refuse_untrusted` tests
+a whole configuration. The flows in `flows/deployed/` call both, and `flows/deployed/model_form.py`
+offers only fields that fit these rules.
 """
 
 from __future__ import annotations
@@ -65,7 +65,8 @@ FROM_FORMS = {
 }
 """The model settings that a form may set.
 
-The other settings refer to code or files. Version, binding and workspace are checked separately.
+The other settings refer to code or files. The version, the binding and the workspace are checked
+separately.
 """
 OF_VALUES = ("parameters", SECTION)
 """The sections whose keys are defined by the user's model."""
@@ -203,7 +204,7 @@ def has_own_default() -> bool:
 def registration(overrides: Sequence[str]) -> Registration:
     """Return the registration of the model that overrides such as `model=fishery` choose.
 
-    This imports the model in the model's process.
+    The model is imported for this purpose, in a separate process.
 
     Raises:
         ConfigurationError: the model's file or program cannot be used.
@@ -281,7 +282,7 @@ def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) 
 
 
 def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
-    """If a configuration from a form runs a user's model, check that it sets nothing but data.
+    """If a configuration from a form runs a user's model, check that the form set only data.
 
     Raises:
         ConfigurationError: the configuration names a program, class or file that the project does

@@ -15,14 +15,14 @@ from quorumlab.sim_core.methods.search.points import PLACE
 from quorumlab.sim_core.runs.point_maker import Compose
 
 MAX_COMBINATIONS = 200
-"""Maximum number of combinations of group choices. Each one is validated."""
+"""Maximum number of combinations of config group options. Each combination is validated."""
 
 
 def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig:
-    """Return a configuration with the validated settings of each group choice.
+    """Return a configuration with the validated settings of each searched config group option.
 
     Raises:
-        ConfigurationError: naming the factor or the key, and what is wrong with it.
+        ConfigurationError: a factor or a key is invalid. The message names it and the problem.
     """
     factors = config.optimise.factors
     if not factors:
@@ -58,7 +58,10 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
 
 
 def _combinations(factors: dict[str, Any]) -> list[tuple[Any, ...]]:
-    """Return a row for each combination of group choices. Other factors get their first value."""
+    """Return a row for each combination of config group options.
+
+    Factors that are not config groups get their first value.
+    """
     parts = [
         names if is_group(key) else [names.low if isinstance(names, Range) else names[0]]
         for key, names in factors.items()

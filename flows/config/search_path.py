@@ -1,4 +1,4 @@
-"""The folders in which configuration files are searched.
+"""The folders that are searched for configuration files.
 
 These are the folders given on the command line, the project's `conf/` and the package's `conf/`.
 """
@@ -38,7 +38,10 @@ def note_file(file: Path) -> None:
 
 @contextmanager
 def searching(config_path: Path | None = None, config_dir: Path | None = None) -> Iterator[None]:
-    """In the block, search `config_path` instead of the project's `conf/`, then `config_dir`.
+    """During the block, change which folders are searched for configuration files.
+
+    If `config_path` is given, it replaces the project's `conf/`. If `config_dir` is given, it is
+    searched next.
 
     Raises:
         ConfigurationError: `config_path` or `config_dir` is not a folder.
@@ -74,13 +77,13 @@ def groups() -> list[str]:
 
 
 def files_of(group: str) -> dict[str, Path]:
-    """Return the file of each choice of a group. The user's files take precedence."""
+    """Return the file of each option of a config group. The user's files take precedence."""
     folders = reversed((*own_folders(), CONF))
     files = {file.stem: file for folder in folders for file in (folder / group).glob("*.yaml")}
     return dict(sorted(files.items()))
 
 
 def in_project(file: Path) -> str:
-    """Return a file's name for messages: relative to the project, if it is inside."""
+    """Return a file's path for messages. A path inside the project is made relative to it."""
     project = project_folder().resolve()
     return str(file.relative_to(project) if file.is_relative_to(project) else file)

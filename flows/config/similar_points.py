@@ -3,7 +3,7 @@
 Composing a point in full takes 2 ms: Hydra's values are copied, checked and completed by the model.
 But the points of a sweep mostly differ in a few numbers. Overrides that are equal apart from their
 numbers have the same *pattern*. `SimilarPoints` takes the last fully composed point of a pattern
-and replaces only its numbers, as a design does.
+and replaces only its numbers. A design creates its points in the same way.
 
 A number can have side effects. For example, AgentPy's `parameters.steps` also sets the length of a
 run. To detect such effects, the first `N_COMPARED` values of each key are composed in full, and
@@ -65,7 +65,8 @@ class _Pattern:
     def with_numbers(self, numbers: Numbers) -> ExperimentConfig | None:
         """Return the point with these numbers, or None if that point is invalid.
 
-        Composing an invalid point in full then raises the error that explains the problem.
+        The caller then composes the invalid point in full, which raises the error that explains the
+        problem.
         """
         try:
             values = with_values(self.values, numbers)
@@ -79,7 +80,7 @@ class SimilarPoints:
     """Composes the points of one experiment."""
 
     def __init__(self, config_name: str, common: Sequence[str]) -> None:
-        """`common` has the overrides that all points share."""
+        """`common` contains the overrides that all points share."""
         self._config_name = config_name
         self._common = set(common)
         self._patterns: dict[tuple[str, ...], _Pattern] = {}

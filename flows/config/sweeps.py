@@ -1,7 +1,8 @@
 """The combinations of a sweep, from the command line and from `hydra.sweeper.params`.
 
-A sweep is one experiment, without Hydra's launchers and sweepers. Their separate jobs would each
-start their own services, and nothing would compare their results.
+quorumlab runs a sweep as one experiment, and does not use Hydra's launchers and sweepers. These
+would create separate jobs, each job would start its own services, and nothing would compare the
+jobs' results.
 """
 
 from __future__ import annotations
@@ -94,7 +95,7 @@ def key_of(override: str) -> str:
 
 
 def is_choice(override: str) -> bool:
-    """Return whether an override chooses a file of a group."""
+    """Return whether an override selects an option of a config group."""
     key = key_of(override)
     return "." not in key and override.partition("=")[2] in files_of(key)
 
@@ -132,6 +133,6 @@ def _values(override: Override) -> Iterator[object]:
 def _belongs_to_other_choice(
     override: str, others: Sequence[str], combination: Sequence[str]
 ) -> bool:
-    """Return whether a key exists in other choices of its group, but not in the chosen one."""
+    """Return whether a key exists only in config group options other than the chosen one."""
     owners = owners_of(override.partition("=")[0])
     return any(word in owners for word in others) and not any(w in owners for w in combination)

@@ -1,4 +1,4 @@
-"""Map the columns of a table of scenarios or draws to keys, and their cells to values."""
+"""For a table of scenarios or draws, map each column to a key and each cell to a value."""
 
 from __future__ import annotations
 
@@ -50,8 +50,8 @@ def matches(name: str, known: Mapping[str, Any], *, is_exact: bool = False) -> l
     Args:
         name: The name of the column.
         known: The model's keys, from `known_keys`.
-        is_exact: Whether the spelling must match exactly. Otherwise, case, spaces, hyphens and
-            underscores are ignored if no key matches exactly.
+        is_exact: Whether the spelling must match exactly. If false and no key matches exactly, then
+            letter case, spaces, hyphens and underscores are ignored.
     """
     if exact := [key for key in (f"parameters.{name}", name) if key in known][:1]:
         return exact

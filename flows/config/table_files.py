@@ -1,4 +1,4 @@
-"""Read the table that a setting names. Errors give advice that refers to the setting."""
+"""Read the table file that a setting names. The advice in errors refers to that setting."""
 
 from __future__ import annotations
 

@@ -1,22 +1,24 @@
 """Find the rows of a table of scenarios or draws that only summarise other rows.
 
-A sheet of scenarios often ends with a total, which must not be simulated. But the label alone
-cannot decide, because `total` is also a good name for a scenario. So the numbers decide:
+A sheet of scenarios often ends with a total, which must not be simulated. But the label alone does
+not identify a total, because `total` is also a good name for a scenario. So the numbers are checked
+too:
 
     scenario   budget   share          scenario   closed
     schools    20       0.1            none       0
     shops      30       0.3            partial    0.5
     Total      50       0.2            total      1
 
-The last row on the left is a total: it has such a label, and each of its numbers is the sum or the
+The last row on the left is a total: its label is `Total`, and each of its numbers is the sum or the
 mean of the numbers above. The last row on the right is a scenario. Subtotals between the rows are
 found in the same way.
 
-A row `Average` between a low and a high scenario may well be a scenario itself. The same is true of
-a row whose label has further words, as in `total lockdown`. A stricter rule therefore applies to
-such labels, and to rows that are named after a statistic other than the total. These rows are
-removed only if they belong to a block of statistics that includes a total or a standard deviation.
-If such a row is kept although one of its numbers matches the statistic, a note tells the user.
+A row labelled `Average` between a low and a high scenario may well be a scenario itself. The same
+is true of a row whose label has further words, as in `total lockdown`. A stricter rule therefore
+applies to such labels, and to rows that are named after a mean, median, minimum or maximum. These
+rows are removed only if they belong to a block of statistics that includes a total or a standard
+deviation. If such a row is kept although one of its numbers matches the statistic, a note tells the
+user.
 """
 
 from __future__ import annotations
@@ -116,8 +118,8 @@ def _kind_of(label: str) -> _Kind | None:
 def _is_only_statistic(label: str, kind: _Kind, *, has_values: bool) -> bool:
     """Return whether a label can only name a statistic.
 
-    Labels such as `total lockdown`, or `std` for a row of default values, are likely to name
-    scenarios.
+    Some labels are more likely to name a scenario, such as `total lockdown`, or `std` on a row that
+    keeps all default values.
     """
     is_bare = re.fullmatch(rf"(?i)({kind.words})\W*(\(.*\))?", label) is not None
     return is_bare and not kind.may_be_scenario and (has_values or math.fsum in kind.statistics)

@@ -57,7 +57,7 @@ class Scenarios(NamedTuple):
 def with_table_of_draws(
     config: ExperimentConfig, points: Sequence[Mapping[str, Any]]
 ) -> ExperimentConfig:
-    """Return the configuration with the content of `uncertainty.table`.
+    """Return the configuration, adding the draws from the table that `uncertainty.table` names.
 
     Args:
         config: The base configuration.
@@ -176,7 +176,7 @@ def _source_calibration(table: str, workspace: Path) -> tuple[str, Findings | No
 
 
 def _read_draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
-    """Return the draws of a file or a calibration, and the warnings of the calibration."""
+    """Return the draws from a file or a calibration, together with any calibration warnings."""
     file = project_folder() / Path(name).expanduser()
     owner, fit = _source_calibration(name, workspace)
     if file.is_file():
@@ -240,7 +240,7 @@ def with_reading_of_scenarios(
 
     Args:
         config: The base configuration.
-        first: The configuration of the first point of the sweep, whose keys the columns must match.
+        first: The configuration of the sweep's first point. The columns must match its keys.
     """
     design = config.design
     if not isinstance(design, TableDesign):

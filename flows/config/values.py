@@ -2,7 +2,8 @@
 
 `read_values` returns the values from the files and overrides, with old keys translated and the
 user's interpolation variables removed. It does not start the model. `load_values` then lets the
-model complete those values. That step freezes the user's project and briefly tests the model.
+model complete those values. That step takes a snapshot of the user's project and briefly tests the
+model.
 """
 
 from __future__ import annotations
@@ -55,7 +56,10 @@ from quorumlab.sim_core.user_models.variables import ENV_SET
 def load_values(
     config_name: str, overrides: Sequence[str]
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
-    """Return a configuration as plain values completed by its model, and the study's points."""
+    """Return the study's settings and points. The settings are plain values.
+
+    The model has completed the settings, for example with the defaults of its parameters.
+    """
     values, study = read_values(config_name, overrides)
     values.pop("choices", None)  # `choices` is used only by forms
     note_policies(word for point_overrides in study.values() for word in point_overrides)
@@ -93,7 +97,7 @@ def _expect_no_pasted_numbers(
 def note_policies(overrides: Iterable[str]) -> None:
     """Record the functions that overrides assign to `intervention.apply`.
 
-    The project version of every point then includes these functions.
+    Every point's snapshot of the project then includes these functions.
     """
     apply_overrides = [word for word in overrides if key_of(word) == APPLY_KEY]
     # An override in a part of a study may sweep over several functions.
@@ -104,7 +108,9 @@ def note_policies(overrides: Iterable[str]) -> None:
 def read_values(
     config_name: str, overrides: Sequence[str]
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
-    """Return the composed values and the study's points, within `initialized`. No model is started.
+    """Return the composed values and the study's points, without starting a model.
+
+    Call this function inside a `with initialized(...)` block.
 
     Raises:
         ConfigurationError: Hydra cannot compose the values, or they do not describe an experiment.
@@ -145,7 +151,7 @@ def read_values(
 def _asks_for_replicates(overrides: Sequence[str]) -> bool:
     """Return whether the user sets the number of replicates in addition to the seeds.
 
-    Seeds in an override take precedence over replicates in a file.
+    If an override sets the seeds, a number of replicates in a file is ignored.
     """
 
     def is_typed(name: str) -> bool:
@@ -227,10 +233,10 @@ def _drop_variable_named_intervention(
 ) -> None:
     """Remove the key `intervention` if the user's files or overrides use it as a variable.
 
-    Up to 0.5.0, users could give this name to a variable, and that still works. Such a variable had
-    to be added with `+` or in a file, and an interpolation had to refer to it. A variable with the
-    key `step` could equally well be an intervention, so it counts as a variable only if its value
-    is passed to the model.
+    Up to release 0.5.0, users could give this name to a variable, and that still works. Such a
+    variable had to be added with `+` or in a file, and an interpolation had to refer to it. A
+    variable with the key `step` could equally well be an intervention, so it counts as a variable
+    only if its value is passed to the model.
     """
     texts = texts_in(unresolved(config_name, overrides).values)
     referring_keys = [
@@ -260,7 +266,7 @@ def _drop_variable_named_intervention(
 
 
 def checked_points(study: Any) -> dict[str, list[str]]:
-    """Return the overrides of points by their labels.
+    """Check a study's points, and return a dictionary from each label to its overrides.
 
     Raises:
         ConfigurationError: a label or an override is refused.

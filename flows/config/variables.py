@@ -54,10 +54,11 @@ def explained_copying() -> Iterator[None]:
 
 
 def take_variables(job: dict[str, Any]) -> dict[str, Any]:
-    """Return the section `hydra` of a model's settings, if Hydra's `job` names any variable.
+    """Return the `hydra` section for a model's settings, or `{}` if `job` names no variable.
 
-    Hydra has put the copied values into `env_set`. They are removed from `job`, so that no
-    interpolation can read them.
+    `job` is Hydra's `hydra.job`. Hydra has copied the values of the variables in `env_copy` into
+    `env_set`. This function removes those values from `job`, so that no interpolation can read
+    them.
 
     Raises:
         ConfigurationError: a value needs one of Hydra's launchers.

@@ -15,11 +15,12 @@ as data: they cannot choose a program, and can choose only files that the projec
 
 For example, a user enters `[1, 2]` for `tills` in the form of `conf/model/shop.yaml`.
 `model_form.py` builds the overrides `model=shop parameters.tills=1,2`. `experiment_steps.py`
-composes them, `run_names.py` names the experiment, and its stages run as the tasks of that same
-flow run.
+composes the configuration from them, and `run_names.py` names the experiment. The experiment's
+stages then run as tasks of the flow run that the form started.
 
 The entry points are public, and their names omit this package: `quorumlab.flows.sweep.sweep` is the
-flow `sweep` of `sweep.py` here. `MOVED_WHOLE` in `sim_core/compat/modules.py` connects the two.
+flow `sweep` of `sweep.py` here. `MOVED_WHOLE` in `sim_core/compat/modules.py` maps the public
+module names to the modules of this package.
 """
 
 from typing import TYPE_CHECKING

@@ -96,7 +96,7 @@ def run_composed(config: ExperimentConfig, points: list[Point], run_name: str | 
 
 @contextmanager
 def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[ExperimentConfig]:
-    """Yield the configuration, naming an unnamed experiment after its flow run."""
+    """Yield the configuration. If the experiment has no name, name it after the flow run."""
     if run_name is None or config.experiment.name is not None:
         yield config
     elif (earlier := experiment_of_earlier_try()) is not None:
@@ -114,7 +114,7 @@ def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[Expe
 def prepare_in_flow(
     config: ExperimentConfig, points: list[Point], naming: Naming = name_apart
 ) -> NamedPlan:
-    """Plan and name an experiment, even while a job on another host holds the ledger."""
+    """Plan and name an experiment, even while a job on another host is using the ledger."""
     with accepting_snapshot():
         return prepare(config, points, naming=naming)
 
@@ -167,7 +167,7 @@ def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
 
     Raises:
         RunFailed: `work` returns False.
-        QuorumlabError: the command raises it.
+        QuorumlabError: the command itself raises this error.
     """
     prepare_environment(workspace_folder())
     output = StringIO()

@@ -2,7 +2,7 @@
 
 Prefect finds a flow by its module and attribute name. The models belong to the user's project, so
 each flow is created when its attribute is looked up. This module has no other public names, because
-they would shadow a model of the same name.
+such a name would shadow the form of a model with the same name.
 """
 
 

@@ -1,4 +1,4 @@
-"""Create a flow whose form has the parameters of a registered model, with types and defaults.
+"""Create a flow whose form shows a registered model's parameters, with their types and defaults.
 
 Prefect builds a form from a function's signature and docstring. A user's model is known only at run
 time, so `model_form` attaches a signature and a docstring to a generic function. For
@@ -11,11 +11,11 @@ time, so `model_form` attaches a signature and a docstring to a generic function
 2. `_parameter_field` chooses the field's type. Most fields take one value, or a list to sweep.
 3. When the flow runs, `_overrides` turns the values that differ from their defaults into overrides.
 
-A form is trusted less than the command line, because its user need not have the right to run
+A form is trusted less than the command line, because its user is not necessarily allowed to run
 programs or read files on the host of Prefect's worker. `flows/config/registered.py` defines the
 rules, and checks the values again. An arbitrary string could be a path, or become source code in a
 template. A string field therefore accepts only a plain word, or one of the `choices` in the model's
-file. If a template uses the value, the field accepts only the choices.
+file. If the value is inserted into a template file, the field accepts only those choices.
 """
 
 from __future__ import annotations
@@ -113,7 +113,7 @@ def model_form(model: str) -> Flow[..., None]:
 
 
 def _fields(model: Registration) -> dict[str, FormField]:
-    """Return the fields by name: the model's parameters, its intervention, general settings."""
+    """Return the fields for the parameters, the intervention and the general settings, by name."""
     fields: dict[str, FormField] = {}
     for key, default in _flatten(model.parameters, model.choices):
         name = key if key.isidentifier() and key[0] != "_" else as_name(key).replace("-", "_")

@@ -46,7 +46,7 @@ def _flow_run_name() -> str:
 
 
 class NetworkForm:
-    """Gives the flow's form the settings of the network model."""
+    """Makes the flow's form show the settings of the built-in network model."""
 
     @staticmethod
     def __get_pydantic_json_schema__(_: Any, handler: GetJsonSchemaHandler) -> dict[str, Any]:

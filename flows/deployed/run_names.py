@@ -4,7 +4,8 @@
 so the next experiment with that Run Name becomes `Quota-2nd-try-2`, and no finished result changes.
 
 Names that Prefect has generated are not used for experiments. Prefect does not record who named a
-flow run, so a generated name is recognised by its words. Prefect generates names in two places:
+flow run, so quorumlab recognises a generated name by the words in it. Prefect generates names in
+two places:
 
 - its server, for schedules and programs: `ruby-otter`
 - its form: `Sleek-Asp`
@@ -90,7 +91,7 @@ def _page_words(member: str) -> set[str]:
 
 @contextmanager
 def free_name(workspace: Path, wanted: str) -> Iterator[str]:
-    """Yield an unused experiment name, and reserve it against other flow runs during the block.
+    """Yield an unused experiment name, and keep other flow runs from taking it during the block.
 
     Raises:
         WorkspaceError: the workspace cannot be used.

@@ -86,7 +86,8 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
 def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
     """Run one experiment of a scheduled study, and return the verdict of the comparison.
 
-    Return None for a search or a calibration, because their runs depend on their results.
+    A search or a calibration is run but not compared, because it chooses its runs from the results
+    so far. In that case, return None.
     """
 
     def compose(extra_overrides: Sequence[str]) -> tuple[ExperimentConfig, list[Point]]:
@@ -141,7 +142,7 @@ def _dated_name(run_name: str | None, config: ExperimentConfig, plan: Plan) -> s
 
 
 def check_deployment_parameters(parameters: dict[str, Any]) -> None:
-    """Plan a deployment's study at registration, to find mistakes before it is first due.
+    """Plan a deployment's study at registration, to find mistakes before its first scheduled run.
 
     Raises:
         UserError: the study cannot be run.

@@ -2,7 +2,7 @@
 
 Prefect makes a form from a flow's signature and docstring, and validates the values again before
 the flow runs. The values become Hydra's overrides, so no field accepts arbitrary strings: names
-have a pattern, choices are listed, and numbers have bounds.
+must match a pattern, choices are listed, and numbers have bounds.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ from quorumlab.tasks.prefect.artifacts import verdict_rows
 
 
 class ChoiceOf(NamedTuple):
-    """Accepts the choices of a group: the files in `conf/`, and plug-ins."""
+    """Makes a field accept a config group's options: its files in `conf/`, and its plug-ins."""
 
     group: str
 
     def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
-        """Return a schema that lists the group's choices."""
+        """Return a schema that lists the options of the config group."""
         # A form must not run arbitrary programs, and `external` accepts any program.
         choices = set(choices_of(self.group)) - {"external"}
         return core_schema.literal_schema(sorted(choices))
@@ -57,7 +57,7 @@ MANY = Field(max_length=MAX_VALUES)
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
 NameOrEmpty = Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9_-]{0,63})?$")]
-"""A form sends an empty string for a field that was filled in and cleared."""
+"""A name, or the empty string that a form sends for a field that was filled in and then cleared."""
 Word = Annotated[str, Field(pattern=WORD)]
 Parameters = dict[
     Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")],

@@ -50,7 +50,7 @@ P = ParamSpec("P")
 
 
 def _as_library_call(function: Callable[P, Results]) -> Callable[P, Results]:
-    """Let a function collect its warnings, and restore the caller's environment variables."""
+    """Wrap a function to collect its warnings and restore the caller's environment variables."""
 
     @wraps(function)
     def call(*arguments: P.args, **options: P.kwargs) -> Results:
@@ -89,24 +89,25 @@ def run(
             not need `-m`.
         points: A dictionary from the label of each point to a list of overrides, such as
             `{"usual": [], "fast": ["parameters.speed=2"]}`. If the overrides of a label contain a
-            sweep or a design, that label becomes a part of the study, with several points. The
-            default is the points of the study.
+            sweep or a design, that label stands for several points, which are called a *part* of
+            the study. By default, the points of the study file are used.
         model: The function or class to run. It may be imported, or defined in the calling script or
             notebook. You can also pass a string as for `--model`, such as `"wolves.py:WolfSheep"`.
             The default is the default model of the project, or else the built-in model.
         parameters: The model's arguments by name, such as `{"tills": [1, 2, 3], "speed": 2}`. A
             list, a range or a one-dimensional array is swept, and all combinations are run. A list
-            of dictionaries joins several grids, which are called `part1`, `part2` and so on. In a
-            data frame, each row is a point, and an empty cell keeps the model's default. If you
-            pass this argument, `pd.DataFrame(results)` works as it does after Mesa's `batch_run`.
-            `results.to_frame()` works in any case.
+            of such dictionaries gives one grid for each dictionary, and the grids are called
+            `part1`, `part2` and so on. In a data frame, each row is a point, and an empty cell
+            keeps the model's default. If you pass this argument, `pd.DataFrame(results)` works as
+            it does after Mesa's `batch_run`. `results.to_frame()` works in any case.
         intervention: A change to the model during a run, such as `{"step": 400, "tax": [0, 0.01]}`.
             `"step"` is the step of the change. The other keys are attributes of the model or, if
             you pass a function as `"apply"`, arguments of that function. Lists are swept, and the
             steps before the change are simulated only once for each seed.
-        outcomes: The quantities that the answer analyses, by name, such as
-            `{"peak": "max(queue)"}`. Each value is an expression, a numeric parameter, or an
-            arithmetic formula of these. By default, quorumlab chooses the outcomes.
+        outcomes: The quantities to analyse in the summary of the results (`Results.answer`), by
+            name, such as `{"peak": "max(queue)"}`. Each value is an expression, a numeric
+            parameter, or an arithmetic formula of these. By default, quorumlab chooses the
+            outcomes.
         replicates: The number of runs of each point, each with a different seed.
         steps: The number of steps of each run, for a model that advances in steps.
         name: The name of the experiment, by which `load` finds it later. By default, quorumlab
@@ -115,7 +116,8 @@ def run(
             variable `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
         orchestrator: `"none"` to manage the experiment in this process, or `"prefect"` to run it as
             a Prefect flow. `"prefect"` does not work inside a running event loop, such as a
-            notebook's. The default is a subflow inside a Prefect flow, and `"none"` elsewhere.
+            notebook's. By default, the experiment runs as a subflow if you call this function
+            inside a Prefect flow, and as with `"none"` otherwise.
         quiet: If true, print nothing. Warnings are still available in `Results.warnings`.
         raise_on_failure: If true, raise `RunFailed` when a run fails. Otherwise, return results
             whose `state` is `"failed"`.
@@ -221,7 +223,8 @@ def optimise(
             variable `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
         orchestrator: `"none"` to manage the experiment in this process, or `"prefect"` to run it as
             a Prefect flow. `"prefect"` does not work inside a running event loop, such as a
-            notebook's. The default is a subflow inside a Prefect flow, and `"none"` elsewhere.
+            notebook's. By default, the experiment runs as a subflow if you call this function
+            inside a Prefect flow, and as with `"none"` otherwise.
         quiet: If true, print nothing. Warnings are still available in `Results.warnings`.
         raise_on_failure: If true, raise `RunFailed` when a run fails. Otherwise, return results
             whose `state` is `"failed"`.
@@ -302,7 +305,8 @@ def calibrate(
             variable `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
         orchestrator: `"none"` to manage the experiment in this process, or `"prefect"` to run it as
             a Prefect flow. `"prefect"` does not work inside a running event loop, such as a
-            notebook's. The default is a subflow inside a Prefect flow, and `"none"` elsewhere.
+            notebook's. By default, the experiment runs as a subflow if you call this function
+            inside a Prefect flow, and as with `"none"` otherwise.
         quiet: If true, print nothing. Warnings are still available in `Results.warnings`.
 
     Raises:
@@ -389,7 +393,7 @@ def _launch_and_load(
 
 
 def _section_overrides(name: str, **values: Any) -> list[str]:
-    """Return an override in the section `name` for each value that is not None."""
+    """For each value that is not None, return an override that sets it in the section `name`."""
     return [f"{name}.{key}={_as_override(v)}" for key, v in values.items() if v is not None]
 
 

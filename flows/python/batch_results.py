@@ -12,8 +12,9 @@ from quorumlab.flows.python.results import Results
 class BatchResults(Results):
     """Results that are also a sequence of rows, so that `pd.DataFrame(results)` works.
 
-    Only a call with `parameters` returns this class. `Results` itself is not iterable, because
-    Prefect and pandas treat iterable objects differently, and that could break existing programs.
+    `quorumlab.run` returns this class only if it is called with `parameters`. `Results` itself is
+    not iterable, because Prefect and pandas give iterable objects special treatment, which could
+    break existing programs.
     """
 
     def __iter__(self) -> Iterator[dict[str, Any]]:

@@ -1,7 +1,7 @@
 """Implements `new.compare(old)`, which gives the rows of `quorumlab compare NEW --against OLD`.
 
-A name does not reliably identify `Results` that are held in memory. When a notebook cell is run
-again, the new experiment takes the name, and the old experiment is renamed with a date. So each
+The name in a `Results` object does not reliably identify its experiment. When a notebook cell is
+run again, the new experiment takes the name, and the old experiment is renamed with a date. So each
 experiment is looked up by its creation time.
 """
 

@@ -85,8 +85,8 @@ def load(
             `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
         metrics: Expressions to add to `means`, `runs` and `points`, such as `"max(queue)"` or
             `"length"`.
-        where: A filter on the points: a value or a list of values for each of some factors, such as
-            `{"tills": [2, 3]}`. The tables, the answer and the charts then include only the
+        where: A filter on the points. It maps factors to the value or the list of values to keep,
+            such as `{"tills": [2, 3]}`. The tables, the answer and the charts then include only the
             matching points. This replaces the study's setting `comparison.where`.
 
     Raises:

@@ -9,8 +9,8 @@ rejects:
    `if __name__ == "__main__":`.
 3. A module that differs from its file, for example after an edit without a reload, or after
    `shop.RATE = 2`. `imported/` finds these differences.
-4. A module that imports another of the user's modules, where the runs would resolve that import to
-   a different file.
+4. A module that imports another of the user's modules, if the runs would resolve that import to a
+   different file.
 
 A model that is defined in `__main__` cannot be imported at all. `notebook/` writes it to a file.
 

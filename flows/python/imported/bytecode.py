@@ -80,7 +80,7 @@ def codes_in(code: CodeType) -> Iterator[CodeType]:
 
 
 def functions_in(value: object) -> list[FunctionType]:
-    """Return the functions that a value is or wraps, the outermost first."""
+    """Return the value, if it is a function, and all functions that it wraps, outermost first."""
     layers = [value]
     for layer in layers:
         if isinstance(layer, staticmethod | classmethod | MethodType):

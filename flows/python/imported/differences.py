@@ -3,13 +3,13 @@
 Python keeps no copy of the source that it has imported. So `difference` uses three kinds of
 evidence:
 
-1. Names that the file defines exactly once are compared with the module: functions by their
-   instructions, and constants and default arguments by their values if these are literals. This
-   gives messages such as "RATE is 2 in memory, but 3 in the file".
+1. Names that the file defines exactly once are compared with the module. Functions are compared by
+   their instructions. Constants and default arguments are compared by value if they are literals.
+   This gives messages such as "RATE is 2 in memory, but 3 in the file".
 2. An edit of a computed value, such as `RATE = load("a.csv")`, can only be detected by comparing
    the source with the .pyc file that the import wrote.
-3. If there is no .pyc file, the source is compared with the instructions that an earlier call
-   recorded for the same import.
+3. If there is no .pyc file, the source is compared with the instructions that an earlier check
+   recorded, provided that the module has not been imported again since.
 
 A name that is assigned twice, or inside a function, is not compared. Nor is a list that the module
 may modify. Such values differ from the file after any use of the model, so comparing them would
@@ -47,7 +47,7 @@ def difference(source: Source, variables: set[str]) -> str | None:
 
     Args:
         source: The module and its file.
-        variables: The names not to compare, as from `variables_of`.
+        variables: The names not to compare, as returned by `variables_of`.
     """
     module = source.module
     code = instructions(source.code)

@@ -118,7 +118,7 @@ def file_of(module: object) -> str:
 
 
 def is_own(module: ModuleType) -> bool:
-    """Return whether a module is an importable Python file of the user, rather than a library."""
+    """Return whether a module is one of the user's importable Python files, not a library."""
     file = file_of(module)
     is_excepted = module.__name__.split(".")[0] in ("quorumlab", "__main__")
     return file.endswith(".py") and is_own_file(file) and not is_excepted

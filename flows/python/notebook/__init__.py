@@ -4,7 +4,7 @@ Runs execute in other processes, which cannot import a notebook. The usual solut
 model. But a pickle differs between processes, so no run would be reused after a restart of the
 kernel. A pickle would also hide paths, seeds and secrets from the checks that read source code. So
 the model is *copied*: it is written as Python source to a visible file in the project, the *model
-file*, together with everything that it reads. After the cells
+file*, together with everything that the model reads. After the cells
 
     RATE = 0.3
     def grow(size): return {"size": size * (1 + RATE)}
@@ -17,8 +17,8 @@ use *cells* for any source code of `__main__`, so a script is treated as a singl
 A model from a script is copied only if importing the script would give a different model.
 
 1. `ways.py` chooses between copying and importing. `imported_script.py` and `repeatable.py`
-   determine whether a script can be imported, and `earlier_runs.py` determines which of the two
-   methods was used for the stored experiments.
+   determine whether a script can be imported, and `earlier_runs.py` determines whether the stored
+   experiments used a copy or an import.
 2. `model_file.py` generates the model file, in the following steps.
 3. `cells.py` finds the statement that defined a function or class. `cell_source.py` gets the source
    of its cell, and `script.py` distinguishes a script from a notebook.
@@ -27,11 +27,12 @@ A model from a script is copied only if importing the script would give a differ
    creates a new generator for each run. `module_parts.py` finds the objects that belong to another
    module and must keep their identity. `set_up.py` adds the settings that a script has made in
    other modules.
-5. `draft.py` executes each statement as it is written, and `outline.py` compares the copy with the
-   original. If they differ, the model is rejected.
-6. `lost_changes.py` warns about changes to other modules that the model file lacks. `left_state.py`
-   warns about state that an earlier call of the model has left in the copied variables.
-   `lookups.py` has helper functions for all modules that analyse source code.
+5. `draft.py` executes each statement as soon as it is added to the model file, and `outline.py`
+   compares the copy with the original. If they differ, the model is rejected.
+6. `lost_changes.py` warns if other modules were changed in ways that the model file does not
+   reproduce. `left_state.py` warns about state that an earlier call of the model has left in the
+   copied variables. `lookups.py` contains helper functions for all modules that analyse source
+   code.
 
 `kernel.py`, `progress.py` and `charts.py` adapt errors, progress and charts to a notebook.
 """

@@ -47,7 +47,7 @@ class CannotCarry(Exception):
 
 
 class Cells:
-    """The variables of a notebook or script, and the source that it has executed."""
+    """The variables of a notebook or script, and the source code that it has executed."""
 
     def __init__(self, variables: dict[str, Any]) -> None:
         self.variables = variables
@@ -98,7 +98,7 @@ class Cells:
         return isinstance(value, type) and value.__module__ == self.module_name
 
     def functions_in(self, value: object) -> list[FunctionType]:
-        """Return the functions from cells that a value is or wraps."""
+        """Like `bytecode.functions_in`, but return only functions that were defined in a cell."""
         return list(filter(self.has_defined, functions_in(value)))
 
     def function_node(self, code: CodeType) -> FunctionNode:

@@ -1,4 +1,4 @@
-"""Show charts in a notebook offline. By default, Altair loads its scripts from the internet."""
+"""Make notebook charts work offline. By default, Altair loads its scripts from the internet."""
 
 from __future__ import annotations
 

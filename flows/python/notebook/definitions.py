@@ -1,4 +1,4 @@
-"""Write functions and classes from a notebook or script, and all that they read, as one module.
+"""Write functions and classes from a notebook or script as one module, with the values they read.
 
 Copying the cells would not work. They may have run in any order, and may load data or start
 experiments. So the module gets only the objects that the model uses, in their current state. After
@@ -7,15 +7,15 @@ experiments. So the module gets only the objects that the model uses, in their c
     def serve(queue, limit=LIMIT): return min(len(queue), limit) * PRICE
     LIMIT, PRICE = 9, 2.5
 
-the module has `def serve(queue, limit=5): ...` and `PRICE = 2.5`. For each definition:
+the module contains `def serve(queue, limit=5): ...` and `PRICE = 2.5`. For each definition:
 
 1. The source is kept. Expressions that were evaluated when the cell ran, such as a default or a
    base class, are replaced by the values that the object has now.
 2. The variables that are read at definition time, such as a decorator, are written before the
    definition. The variables that the body reads are deferred until `finish`, so that two functions
    can call each other.
-3. The draft executes the definition. `_update` then adds the changes that cells have made since,
-   such as `Agent.speed = 2`.
+3. The *draft*, which is the module being generated (`draft.py`), executes the definition. `_update`
+   then adds the changes that cells have made since, such as `Agent.speed = 2`.
 4. The copy is compared with the original, and the model is rejected if they differ.
 
 Random generators are the only values that are not copied, because all replicates would draw the
@@ -62,7 +62,7 @@ RUN_AGAIN = "Run its cell again, or start its script again. If that does not hel
 
 
 class Definitions(Values):
-    """Adds the functions, classes and variables that a model uses to a draft."""
+    """Fills the `Draft` of a model file with the functions, classes and variables of a model."""
 
     def __init__(
         self, cells: Cells, draft: Draft, shared: dict[int, object], parts: ModuleParts
@@ -144,7 +144,7 @@ class Definitions(Values):
             self._unfinished.remove(id(value))
 
     def _generator(self, value: object, name: str) -> str:
-        """Add a new generator, as a copied state would give all replicates the same numbers."""
+        """Add a new random generator. A copied one would give all replicates the same numbers."""
         constructor = self.expression(GENERATORS[type(value)])
         seed = self.call(random.getrandbits, 32)
         self.copied[id(value)] = value
@@ -168,7 +168,7 @@ class Definitions(Values):
         return None
 
     def _name_for(self, value: object, name: str) -> str:
-        """Return the name of a definition, or a new name if a later cell has reassigned it."""
+        """Return a definition's name, or a new name if a later cell has reassigned that name."""
         return name if self.cells.variables.get(name) is value else self.draft.new_name(name)
 
     def _decorated(self, value: Any) -> str | None:
@@ -261,7 +261,7 @@ class Definitions(Values):
                     statement.value = self._unless_recursive(members[name], statement.value)
 
     def _set_field(self, node: ast.Assign | ast.AnnAssign, default: object) -> None:
-        """Put the default of a field into `x: int = 1`, `field(default=1)` or `Field(1)`."""
+        """Replace the default in a field such as `x: int = 1`, `field(default=1)` or `Field(1)`."""
         call = node.value
         if not isinstance(call, ast.Call) or ast.unparse(call.func).split(".")[-1] not in FIELD:
             node.value = node.value if ast.unparse(node).endswith("...") else self._node(default)
@@ -283,10 +283,8 @@ class Definitions(Values):
         """Return a syntax node for the value of a class attribute.
 
         If the attribute was defined as empty and filled later, return its original `source`
-        instead.
-
-        Such an attribute may contain instances of its own class, so `_update` sets it after the
-        class has been defined.
+        instead. Such an attribute may contain instances of its own class, so `_update` sets it
+        after the class has been defined.
         """
         is_filled_later = ast.unparse(source) in ("[]", "{}", "None", "set()", "list()", "dict()")
         is_empty = type(value) in (list, dict, set) and not value

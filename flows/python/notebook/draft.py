@@ -1,4 +1,4 @@
-"""The source of a model file while it is generated. Each statement is executed to check it.
+"""Build the source of a generated model file, and execute each statement to check it.
 
 A failing statement is thus reported in the caller's process, with the name of the variable, instead
 of later in every run. The executed module also provides the copies that are compared with their
@@ -18,7 +18,7 @@ from quorumlab.flows.python.notebook.cells import CannotCarry
 NAME = "_quorumlab_draft"
 LAZY_ANNOTATIONS = "from __future__ import annotations\n"
 MAX_BYTES = 8 * 2**20
-"""The size limit of a model file. A stored version does not include much larger files."""
+"""The size limit of a model file. Much larger files are left out of a project's snapshot."""
 FROM_A_FILE = "Save the data in a file, and let the model read it"
 
 

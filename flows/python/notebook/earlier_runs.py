@@ -1,10 +1,10 @@
 """Determine how the runs of stored experiments got their model.
 
-A script's model can reach the runs in several *forms*, and different releases have chosen different
-forms. The run key depends on the form, so runs of one form are never reused for another. `ways.py`
-uses the stored forms for two purposes. If the old form gives the same results, the experiment is
-continued in that form. Otherwise the old experiment is renamed, so that the call does not fail
-because its name is taken.
+The runs can import a script's model from several kinds of file, called *forms* (see `Form`).
+Different releases of quorumlab have chosen different forms. The run key depends on the form, so
+runs of one form are never reused for another. `ways.py` uses the stored forms for two purposes. If
+the old form gives the same results, the experiment is continued in that form. Otherwise the old
+experiment is renamed, so that the call does not fail because its name is taken.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ class Place(NamedTuple):
             return {stored.name: stored.config for stored in ledger.experiments()}
 
     def stored_forms(self, file: Path, program: str = "") -> dict[str, Form]:
-        """Map the name of each experiment that used this model to its form, the latest first.
+        """Return the `Form` of this model in each experiment that used it, by name, latest first.
 
         Args:
             file: The path of the generated model file.

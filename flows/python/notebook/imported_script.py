@@ -17,9 +17,9 @@ values each time (`repeatable.py`), writes files or asks for input. The model of
 copied if possible. But if the copy would include state from an earlier call of the model, `ways.py`
 prefers an import where it can.
 
-The runs import a file that contains `top_level`, not the script itself. Otherwise any edit under
-the guard, such as more replicates or another plot, would make a new version of the model, and no
-run would be reused.
+The runs import a file with the statements above the guard (`top_level`). If they imported the
+script itself, any edit under the guard, such as more replicates or another plot, would make a new
+version of the model, and no run would be reused.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ from quorumlab.sim_core.user_models.model_process.calling.facts import RUN_METHO
 ARGUMENTS = frozenset({"argv", "parse_args", "parse_known_args", "docopt"})
 """Names which show that a script reads its command line. A run does not have that command line."""
 ONLY_ONCE = frozenset({"input", "stdin", "getpass", "quorumlab"})
-"""Names of things that a run cannot repeat: it has no terminal, and must not start an
+"""Names of things that a run cannot repeat. A run has no terminal, and must not start an
 experiment."""
 WRITING = frozenset(
     {"write", "write_text", "write_bytes", "writerow", "dump", "save", "savez", "savetxt"}
@@ -92,7 +92,7 @@ SELECTING = frozenset(
     | {"get", "keys", "values", "items", "most_common", "enumerate", "zip"}
 )
 """Functions and methods that do not modify a container, but return its items. The caller could then
-modify those items, so such a call is harmless only if they are immutable."""
+modify those items, so such a call is harmless only if the items are immutable."""
 BY_NAME = frozenset({"globals", "eval", "exec", "modules", "import_module", "__import__"})
 """Names through which code can access variables and modules that its source does not mention."""
 OF_RUNS = frozenset({"__init__", "step", "metrics", *RUN_METHODS, *SETUP_METHODS})
@@ -406,7 +406,7 @@ class ImportedScript:
     def _only_in_script(self) -> list[ast.stmt]:
         """The guarded statements, and the functions and classes that these statements use.
 
-        A definition that they reach only through the model is not included.
+        A definition is not included if these statements use it only by calling the model.
         """
         others = {name: nodes for name, nodes in self._definitions.items() if name != self.name}
         statements = list(self._guarded)
@@ -488,7 +488,10 @@ class ImportedScript:
 
     @cached_property
     def _guarded(self) -> list[ast.stmt]:
-        """The guarded statements that have started. Later statements have had no effect yet."""
+        """The guarded statements that have begun to execute.
+
+        Later statements have had no effect yet.
+        """
         return [node for node in self.script.guarded if node.lineno <= self._line]
 
     @cached_property

@@ -1,4 +1,4 @@
-"""Find variables that may still hold state from a call of the model before the experiment.
+"""Find variables that may still hold state because the model was called before the experiment.
 
     waits = []
     def simulate(load):
@@ -86,7 +86,7 @@ Arguments = dict[int | str, Known | None]
 
 
 class Change(NamedTuple):
-    """A slot that the model changes."""
+    """An attribute, item or variable (a `Slot`) that the model changes."""
 
     label: str
     holder: object
@@ -294,7 +294,7 @@ class Reader:
         return known
 
     def _resolve(self, node: ast.AST, scope: Scope, *, is_read: bool = True) -> Known | None:
-        """Return the object that an expression refers to, and record the reads on its path."""
+        """Return the object that an expression refers to, and record what is read to reach it."""
         match node:
             case ast.Name(name) if scope.local is not None and name in scope.local:
                 return scope.local[name]
@@ -375,7 +375,7 @@ class Reader:
                 self._change(arguments.get(0))
 
     def _callee(self, node: ast.expr, scope: Scope) -> tuple[Known | None, Known | None]:
-        """Return the object whose method is called, if any, and the function."""
+        """Return the object whose method is called (if any), and the called function."""
         if not isinstance(node, ast.Attribute):
             return None, self._resolve(node, scope)
         is_adding = ADDING.fullmatch(node.attr) or node.attr in RESETTING
@@ -440,7 +440,7 @@ class LeftState(NamedTuple):
     changes: list[Change]
     """All possible changes."""
     state: list[Change]
-    """The changes that would affect a further call of the model."""
+    """The changes that would affect the next call of the model."""
 
 
 def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]) -> LeftState:
@@ -478,7 +478,10 @@ def _is_reset(change: Change, resets: set[Slot]) -> bool:
 
 
 def _slot(holder: object, key: object) -> Slot:
-    """Return the slot of a key. A module's attributes share slots with its global variables."""
+    """Return the `Slot` for a key of `holder`.
+
+    An attribute of a module has the same slot as the global variable of that name.
+    """
     return id(vars(holder) if isinstance(holder, ModuleType) else holder), key
 
 
@@ -502,7 +505,7 @@ def _bind_receiver(owner: Known | None, method: object, arguments: Arguments) ->
 
 
 def _local_names(function: FunctionType, given: Arguments) -> dict[str, Known | None]:
-    """Return the local names of a function, with its arguments, defaults and enclosed variables."""
+    """Return the local names of a function, with its arguments, defaults and closure variables."""
     code = function.__code__
     names_in_code = (
         name for c in (code, *codes_in(code)) for name in (*c.co_varnames, *c.co_cellvars)
