@@ -1,9 +1,9 @@
 """The entry points of quorumlab, and the path from a command to its results.
 
-A *study* is the settings of an experiment. A *point* is one combination of values, and a *run* is
-one replicate of one point. The *ledger* is the database of a workspace, which holds all runs. The
-*driver* is the process of the command: it plans the runs and writes the ledger, while *workers*
-simulate.
+A *study* consists of the settings of an experiment. A *point* is one configuration of the model,
+and a *run* is one simulation of one point with one seed. The *ledger* is the database that holds
+all runs of a workspace. The *driver* is the process of the command: it plans the runs and writes
+the ledger, while *workers* simulate.
 
 A study can be started from four entry points: `cli` (the command line), `python` (scripts and
 notebooks), `deployed` (Prefect's forms and schedules) and `slurm` (jobs). These are the steps of
@@ -14,13 +14,12 @@ notebooks), `deployed` (Prefect's forms and schedules) and `slurm` (jobs). These
    exist, this step already freezes the user's project (takes a snapshot of its code and data) and
    briefly tests the model.
 3. `launch.prepare` plans the runs, names the experiment, and asks `tasks.history` what to do if an
-   experiment with that name already exists. Up to this point, nothing has been written to the
-   workspace.
+   experiment with that name already exists. So far, nothing has been written to the workspace.
 4. `launch.launch_study` starts Prefect's server, and `flow_run` wraps the rest in a flow run. With
    `orchestrator=none`, this step is skipped. With `executor=slurm`, a job is submitted instead.
 5. `experiment.run_named` calls the stages in `tasks`, from `register` to `publish`.
-6. `terminal` shows the progress and the answer, and `clean_up` removes data that is no longer
-   needed.
+6. `terminal` shows the progress and the *answer* (the sentences that sum up the experiment), and
+   `clean_up` removes data that is no longer needed.
 
 `quorumlab resume` replaces step 2 by `stored_settings`, which reads the study from the ledger.
 `failed_extension` and `lost_tables` repair a stored experiment, and `stored_plan` rebuilds its

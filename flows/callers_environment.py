@@ -1,15 +1,17 @@
-"""Give a Python caller its environment variables back when a call ends.
+"""Restore the calling program's environment variables when a call to quorumlab ends.
 
 Prefect, Ray and MLflow take many settings only from environment variables, so quorumlab sets about
-twenty of them. They must not stay: after `quorumlab.run(...)`, the caller's own MLflow client should
-retry as usual, and the caller's subprocesses should not inherit the token of quorumlab's Ray.
+twenty of them. These values must not outlast the call: after `quorumlab.run(...)`, the caller's own
+MLflow client should retry as usual, and the caller's subprocesses should not inherit the token of
+quorumlab's Ray.
 
     with borrowed_environment():
         ...                        # here, quorumlab may set any variable of those libraries
 
 Some libraries read a variable only once in a process, as Ray does with its token. The next call
-therefore gets the same values again, unless the caller has changed that variable in between.
-The variables in `KEPT` stay, because the libraries' background threads outlive the call.
+therefore starts with the values that quorumlab set in the previous call, except for variables that
+the caller has changed in between. The variables in `KEPT` are not restored, because the libraries'
+background threads outlive the call.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ KEPT = (
     "NO_PROXY",
     "no_proxy",
 )
-"""These prevent outside requests. docs/reference/api.md lists them."""
+"""Variables that keep libraries from contacting outside servers. See docs/reference/api.md."""
 BORROWED = re.compile(
     r"_?(PREFECT|RAY|MLFLOW|QUORUMLAB|KMP)_.*|(?i:.*_proxy)|SSL_CERT_FILE|.*_CA_BUNDLE|HOME"
     r"|PYTHONBREAKPOINT|SF_PARTNER"  # Ray and Great Expectations set these
@@ -82,7 +84,10 @@ _LOAN = _Loan()
 
 @contextmanager
 def borrowed_environment() -> Iterator[None]:
-    """Undo the block's changes to the libraries' variables when the last overlapping block ends."""
+    """Undo the block's changes to the environment variables of Prefect, Ray and other libraries.
+
+    If several such blocks overlap, the changes are undone when the last one ends.
+    """
     _LOAN.begin()
     try:
         yield

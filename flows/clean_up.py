@@ -75,7 +75,7 @@ class Removal:
 
 
 def clean_workspace(folder: Path, console: Console, *, dry_run: bool = False) -> None:
-    """Clean up a workspace and list the removals. With `dry_run`, only list them.
+    """Clean up a workspace and list what is removed. With `dry_run`, only print the list.
 
     Raises:
         WorkspaceError: there is no such workspace.
@@ -133,7 +133,7 @@ def newest_retention(ledger: Ledger) -> RetentionConfig:
 
 
 def removals_table(removals: Sequence[Removal], heading: str) -> Table:
-    """Return a table of removals, with their sum."""
+    """Return a table of removals, with their total size."""
     table = Table(box=SIMPLE_HEAD, pad_edge=False, show_footer=True)
     total = sum(removal.n_bytes for removal in removals) / MEGABYTE
     table.add_column(heading, "total")
@@ -215,7 +215,10 @@ def find_removals(
 
 
 def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str], None]) -> Removal:
-    """Return the removal of attempts that no experiment uses and that have no pending outputs."""
+    """Return a `Removal` for the attempts that no experiment uses.
+
+    An attempt is kept if its output files are still waiting to be delivered to the user's folder.
+    """
     pending = {run.partition("-")[0] for run in DeliveryRecord(workspace.folder).pending_runs()}
     unused = [
         a for a in unused_attempts(ledger) if attempt_name(a.run_key, a.attempt) not in pending
@@ -264,7 +267,10 @@ def frozen_in(experiments: Sequence[Experiment]) -> set[str]:
 
 
 def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
-    """Return removals for the project copies and unfinished outputs left by killed commands."""
+    """Return a `Removal` for each kind of leftover from killed commands.
+
+    The leftovers include copies of the project and unfinished outputs.
+    """
     record = DeliveryRecord(workspace.folder)
     copies = abandoned()
     is_idle = not any(
@@ -336,8 +342,8 @@ def _file_removal(what: str, files: Sequence[Path]) -> Removal:
 def database_removals(ledger: Ledger) -> list[Removal]:
     """Return removals for the ledger's free space and write-ahead log, if they are large.
 
-    Reclaiming free space rewrites the database, which would block running experiments. It is
-    therefore included only while no experiment is running.
+    Reclaiming free space rewrites the database, which would block running experiments. That removal
+    is therefore included only while no experiment is running.
     """
     size = size_of(ledger.engine)
     engine = ledger.engine
@@ -380,7 +386,8 @@ def _old_derived_files(
     """Return the oldest plots and tables that must be removed to meet the workspace's size limit.
 
     `n_removed` is the number of bytes that other removals already free. The user's files are kept,
-    and so are files that the installed version cannot regenerate.
+    and so are files that cannot be regenerated because another version of the model is now
+    installed.
     """
     if retention.max_workspace_mb is None:
         return []

@@ -21,7 +21,7 @@ class Choices:
     excluded: Collection[Path] = ()
 
     def includes(self, path: Path) -> bool:
-        """Return whether the user asked to pack a file, regardless of its content."""
+        """Return whether the user asked for a file to be packed, whatever the file contains."""
         return _match_depth(path, self.included) > 0 and not self.excludes(path)
 
     def excludes(self, path: Path) -> bool:

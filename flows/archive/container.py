@@ -9,8 +9,8 @@
 An archive is untrusted input, so `checked` reads all of it before `unpack` writes anything.
 `checked` refuses an archive that is too large, has a newer format, or has files that do not match
 their checksums. It also refuses symlinks, duplicate names, and paths that lead out of the folder.
-In addition, `is_allowed` refuses `.git` in any folder, and `project/.venv`, where the reviewer's
-environment is built, because Git and Python execute files from those folders.
+In addition, `is_allowed` refuses two kinds of folder, because Git and Python execute files from
+them: any folder named `.git`, and `project/.venv`, where the reviewer's environment is built.
 
 The checksums detect damage. They do not prove who made the archive, since a person who changes a
 file can change its checksum too.

@@ -1,15 +1,15 @@
 """Record and install an archived study's libraries, or run the study with other library versions.
 
 A stored version of the project records the libraries that the model imported, with their version
-numbers. `requirements_of` pins the libraries to those numbers. Their dependencies were never
-recorded, so they are pinned to the versions that are currently installed. `install` builds `.venv`
-from the resulting list. The list is untrusted input, so `pins_in` accepts only `NAME==VERSION`, and
-no URLs or pip options.
+numbers. `requirements_of` pins the libraries to those numbers. The libraries' own dependencies were
+never recorded, so these are pinned to the versions that are currently installed. `install` builds
+`.venv` from the resulting list. The list is untrusted input, so `pins_in` accepts only
+`NAME==VERSION`, and no URLs or pip options.
 
 Other commands refuse to run a stored version with different libraries. `reproduce` is meant to find
 out whether different libraries change the results. `with_todays_libraries` therefore stores a copy
-of the version that lists the reviewer's libraries, and returns the differences so that the command
-can report them.
+of the version, and lists the reviewer's libraries in that copy. It also returns the differences
+between the libraries, so that the command can report them.
 """
 
 from __future__ import annotations
@@ -55,7 +55,10 @@ print(json.dumps([platform.python_version(), {
     for package in metadata.distributions() if package.metadata["Name"]
 }]))
 """
-"""A script that prints each `_Package`. It runs in the model's Python, which may be old."""
+"""A script that prints the fields of `_Package` for each installed package.
+
+It runs in the model's Python, which may be old.
+"""
 UNPINNED = "not from a package index; install it yourself"
 
 
@@ -67,7 +70,7 @@ class _Package(NamedTuple):
 
 
 def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple[str, str | None]:
-    """Return the text of a `requirements.txt` for the models, and the version of their Python.
+    """Return the text of a `requirements.txt` for the models, and the Python version they used.
 
     Where experiments recorded different versions of a library, the first experiment's version is
     used.
@@ -242,11 +245,12 @@ def pins_in(requirements: Path) -> list[str]:
 
 
 def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
-    """Return the ID of a version of the model that lists the installed libraries.
+    """Return the ID of a model version whose recorded libraries are the ones installed now.
 
-    The second return value describes how these differ from the recorded libraries.
+    The second return value describes how the installed libraries differ from those that were
+    originally recorded.
 
-    If the installed libraries differ from the recorded libraries, a new version is stored.
+    If there are any differences, a new version is stored.
 
     Raises:
         UserError: the model cannot be loaded.
@@ -268,7 +272,7 @@ def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
 
 
 def own_differences(experiment: Experiment) -> list[str]:
-    """List how the installed packages differ from the recorded ones (built-in or plug-in model)."""
+    """For a built-in or plug-in model, list how installed and recorded packages differ."""
     recorded = experiment.environment.get("packages", {})
     names = [name for name in DECISIVE_PACKAGES if name in recorded]
     return library_differences(

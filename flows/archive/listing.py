@@ -12,7 +12,7 @@ from quorumlab.sim_core.text.messages import listed
 
 
 def contents_in_words(project: ProjectFiles, outputs: Collection[str]) -> Iterator[str]:
-    """Yield lines that list every packed project file, and the left-out files by reason."""
+    """Yield lines that list every packed project file, and the left-out files grouped by reason."""
     if project.packed:
         yield f"from your project: {', '.join(sorted(project.packed))}"
     if outputs:

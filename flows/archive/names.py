@@ -5,10 +5,10 @@ many places unintentionally: a version lists the whole project, a run records th
 accessed, and an error message or a printed line may quote a path. `Names` sorts all paths of the
 project into two groups:
 
-- *Shown* paths are the packed files, the outputs of the runs, the folders that contain either, and
-  any other folders that the model expects to exist. A missing file is also shown if it is *spelt
-  out*, which means that packed files or settings contain every word of its path. Hiding that name
-  would protect nothing, and showing it lets a reviewer who has the file supply it.
+- *Shown* paths are the packed files, the outputs of the runs, the folders that contain such files,
+  and any other folders that the model expects to exist. A missing file is also shown if it is
+  *spelt out*, which means that packed files or settings contain every word of its path. Hiding that
+  name would protect nothing, and showing it lets a reviewer who has the file supply it.
 - *Hidden* paths are all others. `records.py` drops them from lists, and `removed` replaces them in
   text.
 
@@ -43,7 +43,7 @@ MAX_TEXT_BYTES = 2**20
 
 
 class Names:
-    """The paths that an archive may show: its files, and the files that its source code uses."""
+    """The paths that an archive may reveal: its own files, and files that its source code uses."""
 
     def __init__(
         self,
@@ -95,7 +95,10 @@ class Names:
         self._pattern = re.compile("|".join([*map(re.escape, multiword_names), WORD]))
 
     def _folders_in_use(self, needs: Needs) -> set[str]:
-        """Return the folders and links that the model may expect, even with nothing packed."""
+        """Return the folders and links that the model may expect to exist.
+
+        They are returned even if no file inside them is packed.
+        """
         version = needs.version
         use = needs.use
         project = self._project
@@ -121,7 +124,7 @@ class Names:
         return self._words.issuperset(re.findall(WORD, name))
 
     def is_shown(self, name: str) -> bool:
-        """Return whether a path belongs to the project of the archive."""
+        """Return whether the archive may reveal a path as part of its project."""
         return name in self._shown
 
     def is_hidden(self, name: str) -> bool:
@@ -131,12 +134,13 @@ class Names:
     def removed(self, text: str, *, is_data: bool = False) -> str:
         """Return `text` with the hidden names replaced by a placeholder.
 
-        A plain word is replaced only where it looks like a file name.
+        A hidden name that is also an ordinary word is replaced only where it looks like a file
+        name.
 
         Args:
             text: the string to clean.
-            is_data: whether the string comes from a data file. If so, a plain word is not replaced
-                merely because it stands alone on a line or in quotes.
+            is_data: whether the string comes from a data file. If so, an ordinary word is not
+                replaced merely because it stands alone on a line or in quotes.
         """
 
         def replaced(match: re.Match[str]) -> str:

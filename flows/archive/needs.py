@@ -1,28 +1,30 @@
-"""Decide which files of a project the stored runs need, and so which files go into an archive.
+"""Decide which project files the stored runs need. Those files are proposed for the archive.
 
 An archive is made to be published, and a version covers nearly all of the user's folder. Packing
 too many files reveals private work, and packing too few keeps a reviewer from repeating the runs.
 Each run has a record of the files that it used (`versions/use.py`), but these records cannot decide
-the question alone. They are designed to tell whether a run can be reused, and for that purpose it
-is harmless to record too many files. For example, a run that lists `data/` counts as using every
+the question alone. They are designed to determine whether a run can be reused, and for that purpose
+it is harmless to record too many files. For example, a run that lists `data/` counts as using every
 file there. Each file is therefore put into one of three groups:
 
 - *certain*: the model's code, declared inputs, and the files in a run's record, except for files
   that runs only inspected while iterating over a folder (`_only_looked_at`);
 - *likely*: files that the runs may need, according to one of the guesses below;
-- *unneeded*: all others, each with the reason that the user is shown.
+- *unneeded*: all others, each with an explanation for the user.
 
 `_Clues.needs` takes these steps:
 
 1. Add the files that were accessed by name in *observed* runs, that is, in runs whose file access
    was recorded.
 2. Add files from the folders whose contents a run listed. Such a file can matter although no run
-   opened it, for example if the model counts the files. Take the files that match a pattern in the
-   code. If none match, take all of the folder's files, or only the files tracked by git if the
-   folder's inputs are in git. Never take the project's whole top folder (`_guess_without_pattern`).
+   opened it, for example if the model counts the files. Take the files that match a file-name
+   pattern in the model's code. If none match, take all of the folder's files. But if git tracks a
+   file there that a run opened, take only the tracked files instead of all. Never take the
+   project's whole top folder (`_guess_without_pattern`).
 3. For unobserved runs, such as those of an R script, add the files that git tracks. Without git,
    add the whole version.
-4. Failed runs have no record, so add the files that appear in their settings.
+4. Failed runs have no record of the files that they used, so add the files that appear in their
+   settings.
 
 For example, `model.py` opens `rate.csv` and counts `glob("data/*.csv")`. Then `model.py` and
 `rate.csv` are certain, `data/a.csv` is likely, and `data/notes.txt` and `draft.py` are unneeded.
@@ -88,7 +90,7 @@ class Needs:
 def needs_of(
     store: VersionStore, study: Iterable[tuple[Experiment, Sequence[RunRow]]]
 ) -> list[Needs]:
-    """Return the needs of each version that the experiments ran, in the experiments' order.
+    """Return the needed files of each version that the experiments ran, in the experiments' order.
 
     Args:
         store: the store that holds the versions.
@@ -128,7 +130,7 @@ def texts_in(value: Any) -> Iterator[str]:
 
 
 class _Clues:
-    """The evidence about which files a set of runs of one version used."""
+    """The evidence about which files were used by a set of runs, all of the same version."""
 
     def __init__(self, store: VersionStore, version: Version, rows: Sequence[RunRow]) -> None:
         self._store = store
@@ -199,11 +201,11 @@ class _Clues:
     def _guess_without_pattern(self, folder: str, names: set[str]) -> set[str]:
         """Return the files to propose from a listed folder, if no pattern in the code matches.
 
-        Suppose that runs list `data/`, which has `a.csv`, `b.csv` and `scratch.csv`, and open
-        `a.csv`. If git tracks `a.csv` and `b.csv`, the user keeps this folder's inputs in git, and
-        the untracked `scratch.csv` is probably not an input. If git tracks only a `README` there,
-        the inputs are kept out of git. Git then gives no evidence about which files matter, so all
-        files are proposed. `project.py` still leaves out files that are private or excluded.
+        Suppose that `data/` contains `a.csv`, `b.csv` and `scratch.csv`. The runs list that folder
+        and open `a.csv`. If git tracks `a.csv` and `b.csv`, the user keeps this folder's inputs in
+        git, and the untracked `scratch.csv` is probably not an input. If git tracks only a `README`
+        there, the inputs are kept out of git. Git then gives no evidence about which files matter,
+        so all files are proposed. `project.py` still leaves out files that are private or excluded.
         """
         if folder == ".":  # the project's top folder may contain any kind of private file
             return set()
@@ -252,7 +254,7 @@ class _Clues:
         needs.warnings.append(f"{warning_start}, so the archive has those that git tracks")
 
     def _add_failed(self, needs: Needs) -> None:
-        """Add the files named in the settings of failed runs, which do not record used files."""
+        """Add the files named in the settings of failed runs, which have no record of used files."""
         if failed := [row for row in self._rows if not row.has_result]:
             needs.likely |= self._files_named_by(_words_of_runs(failed))
             if not self._results:
@@ -307,7 +309,7 @@ class _Clues:
 
     @cached_property
     def _opened(self) -> set[str]:
-        """The files that Python has opened in any run of these programs in the workspace."""
+        """The files that Python has opened in any of the workspace's runs of these models."""
         return {name for name, history in self._histories if history.is_read}
 
     @cached_property
@@ -324,7 +326,10 @@ class _Clues:
         }
 
     def _words_of_code(self, names: Iterable[str]) -> set[str]:
-        """Return possible paths and patterns from the scripts and settings files in `names`."""
+        """Return strings that may be paths or patterns, from the files in `names`.
+
+        Only scripts, notebooks and settings files are searched.
+        """
         words = set()
         for name in names:
             file = self._version.files.get(name)
@@ -340,7 +345,7 @@ class _Clues:
 
 
 def _words_of_runs(rows: Iterable[RunRow]) -> set[str]:
-    """Return the possible paths in the commands and settings of runs."""
+    """Return the strings in the runs' commands and settings that may be paths."""
     strings = {text for row in rows for text in texts_in(row.config)}
     words = (word for text in strings for word in (text, *text.split(), *words_in(text)))
     return set(filter(str.isprintable, words))
@@ -349,7 +354,8 @@ def _words_of_runs(rows: Iterable[RunRow]) -> set[str]:
 def _collapsed_folders(use: Use) -> Collection[str]:
     """Return the folders that may stand for many individual files in a shortened record.
 
-    See `Use.shortened`.
+    If a run used very many files, its record lists their top-level folders instead. See
+    `Use.shortened`.
     """
     if any("/" in name for name in use.paths | use.trees):
         return ()

@@ -1,10 +1,10 @@
-"""Pack the printed output and the files of runs, except for copies of left-out project files.
+"""Pack what runs printed and the files they wrote, except for copies of left-out project files.
 
 A model may copy its input into its output folder, and the copy would publish a file that was left
-out. An output is therefore left out if it has the hash of a left-out file, or the name of a missing
-file. An output is also left out if it is excluded or looks like a secret. Any other output is
-packed even if it was derived from a left-out file, because quorumlab cannot distinguish it from
-other results.
+out. An output is therefore left out if it has the hash of a left-out file, or the name of a
+*missing* file (a left-out file that the runs need). An output is also left out if it is excluded or
+looks like a secret. Any other output is packed even if it was derived from a left-out file, because
+quorumlab cannot distinguish it from other results.
 
 No hash chain covers these files, so local paths and hidden names can be removed from their text.
 The tables of runs cannot be cleaned in this way; see `tables.py`.

@@ -1,28 +1,28 @@
-"""Pack the files of the project, and record why each other file is left out.
+"""Pack the project's files, and record a reason for every file that is left out.
 
 `needs.py` proposes files, and this module makes the final decision. There are two kinds of
 candidates:
 
-- A file whose content the version has stored is packed with the content that the runs saw, even if
-  the author has since edited or deleted the file. If the file differs between versions, the
-  archive's project folder gets the content from the latest experiment. The other variants are in
-  the archive's `workspace/versions`.
-- Any other file is read from the project folder as it is now. If the runs recorded the file's hash,
-  the hash must still match (`CHANGED`). The file is left out if it is outside the project
-  (`OUTSIDE`), is hidden or ignored by git (`PRIVATE`), matches the setting `ignore` (`IGNORED`), or
-  is too large (`LARGE`). This holds even if runs read the file: anything that an author keeps out
-  of the repository is assumed to be private.
+- If the version (the snapshot of the project) has stored a file's content, the file is packed with
+  the content that the runs saw, even if the author has since edited or deleted the file. If the
+  file differs between versions, the archive's project folder gets the content from the latest
+  experiment. The other variants are in the archive's `workspace/versions`.
+- Any other file is read from the project folder as it is now. If the file no longer matches a hash
+  that the runs recorded, it is left out (`CHANGED`). The file is also left out if it is outside the
+  project (`OUTSIDE`), is hidden or ignored by git (`PRIVATE`), matches the setting `ignore`
+  (`IGNORED`), or is too large (`LARGE`). This holds even if runs read the file: anything that an
+  author keeps out of the repository is assumed to be private.
 
 A file of either kind is left out if `--exclude` names it (`EXCLUDED`), or if its name or content
 looks like a secret (`CONFIDENTIAL`). `--include` overrules `PRIVATE`, `IGNORED`, `LARGE` and
 `CONFIDENTIAL`. Files that describe the study, such as `conf/` and the licence, are added although
 no run reads them.
 
-If a file that the runs have read is left out, the author gets a warning and no error, even if no
-run can be repeated without the file. Results on confidential data must be publishable, and a
-reviewer can still read and verify them. An error is raised only if an excluded or confidential file
-is in `Version.required`, which means that the file belongs to the model itself: its source code,
-its parameter file or template, or one of its `inputs=[...]`.
+If a file that the runs have read is left out, the author gets a warning rather than an error, even
+if no run can be repeated without the file. It must be possible to publish results that are based on
+confidential data, and a reviewer can still read and verify them. An error is raised only if an
+excluded or confidential file is in `Version.required`, which means that the file belongs to the
+model itself: its source code, its parameter file or template, or one of its `inputs=[...]`.
 
 Example: runs read `data/patients.csv`, which git ignores. It is left out as `PRIVATE` and counts as
 `missing`. With `--include data/patients.csv` it is packed, if it has not changed since the runs.
@@ -89,11 +89,11 @@ class ProjectFiles:
     outdated: set[str] = field(default_factory=set)
     """The packed files that have since been edited or deleted in the project."""
     contents: set[tuple[str, str]] = field(default_factory=set)
-    """Name and SHA-256 of each packed file of a version."""
+    """The name and SHA-256 of each file that was packed from a stored version."""
 
     @property
     def paths(self) -> LocalPaths:
-        """The folders whose names must not get into the archive."""
+        """The local folders whose paths must not appear in the archive."""
         return LocalPaths({**self.roots, self.source: ".", self.store.workspace: WORKSPACE})
 
     @property
@@ -215,7 +215,7 @@ class ProjectFiles:
         return True
 
     def _add_inputs(self, needs: Needs) -> None:
-        """Add the individual input files that were read by runs but are not in their version."""
+        """Add the individual input files that runs read but that the runs' version lacks."""
         for name, recorded_hash in needs.inputs.items():
             path = absolute(name, self.source)
             archive_name = self.name_of_input(name)

@@ -1,4 +1,4 @@
-"""Rewrite versions and the records of runs as if the project had only the archive's files.
+"""Rewrite versions and run records as if the project contained only the archive's files.
 
 A version lists every file of the author's project with its hash, and each run records the paths
 that it used. If copied unchanged, these records would publish the names of left-out files, and
@@ -6,17 +6,19 @@ would refer to files that the reviewer lacks. Each version is therefore *reduced
 paths that the archive shows, and its folders become relative. The reduced version has a new ID,
 which `settings.py` puts into the experiments.
 
-The reduced version keeps the *code hash* of the original, although that hash was computed from more
-files. Run keys contain the code hash, and each hash chain starts from its run key, so a new code
-hash would make every stored run invalid. A run's record of used files is computed again for the
-reduced version, so that the reviewer's later experiments still reuse the run.
+The reduced version keeps the original's *code hash* (the hash of the model's code and data),
+although that hash was computed from more files. Run keys contain the code hash, and each hash chain
+starts from its run key, so a new code hash would make every stored run invalid. A run's record of
+used files is computed again for the reduced version, so that the reviewer's later experiments still
+reuse the run.
 
 A missing file whose name is public keeps its hash, so that quorumlab can check a copy that the
 reviewer supplies. A missing secret does not keep its hash, because a short password could be
 guessed from the hash.
 
 Example: a version has `shop.py`, `data/prices.csv` and `notes.txt` in `/home/ann/shop`. The reduced
-version has the first two files, the root `.`, a different ID and the same code hash.
+version lists only the first two files, and its root folder is `.`. It has a different ID but the
+same code hash.
 """
 
 from __future__ import annotations
@@ -44,12 +46,12 @@ from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 
 
 class Records:
-    """The versions of an archive. They keep their code hashes, so runs keep their keys."""
+    """The project versions in an archive. They keep their code hashes, so runs keep their keys."""
 
     def __init__(
         self, project: ProjectFiles, every: Sequence[Needs], names: Names, tables: Container[str]
     ) -> None:
-        """Reduce the versions of an archive.
+        """Reduce each archived version to the paths that the archive shows.
 
         Args:
             project: the packed and left-out files of the project.
@@ -139,7 +141,7 @@ class Records:
         """Yield the inputs that must be checked before a run is repeated, as (name, hash) pairs.
 
         For a folder or a pattern, the hash is computed again from the packed files. For other
-        inputs it is None, which means that the recorded hash is kept.
+        inputs the yielded hash is None, which means that the recorded hash is kept.
         """
         project = self._project
         names = self._names
@@ -215,7 +217,7 @@ class Records:
                 yield name, file.model_copy(update={"is_copied": False})
 
     def _kept_entries(self, version: Version, files: Mapping[str, File]) -> Iterator[Entry]:
-        """Yield the layout entries that the archive shows.
+        """Yield the version's entries (files, folders and links) that the archive shows.
 
         A link whose target is not shown is replaced by an entry for the target's content
         (`Kind.LARGE`).

@@ -12,12 +12,12 @@ The ledger is only read, so a run that differs changes no stored result.
 
 Each run gets an `Agreement`. If the stored `profit` is 1520.0, then a new value of 1520.0000000002
 is *equal within rounding*, and 1520.1 is *different*, as is a run that fails. An exact comparison,
-as in `replay`, would call both different, and so could not distinguish a different processor from a
-different model.
+as in `replay`, would call both different, and so could not distinguish the rounding of another
+processor from a change in the model.
 
-The built-in model stores no series, so its steps can be compared only by the head of their hash
-chain. If its results agree and only the head differs, the run counts as equal within rounding, with
-the remark `OTHER_STEPS`. The size of the difference in the steps is not known then.
+The built-in model stores no series, so its steps can be compared only by the *head*, the last hash
+of their hash chain. If its results agree and only the head differs, the run counts as equal within
+rounding, with the remark `OTHER_STEPS`. In that case, it is not known by how much the steps differ.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ from quorumlab.tasks.execution.open_executor import open_executor
 SAMPLE = 20
 RUNS_IN_BATCH = 25
 ROUNDING = Tolerance(relative=1e-6, of_largest=1e-12)
-"""The documented tolerance, since another processor or library may round differently."""
+"""The tolerance that the docs state. Another processor or library may round differently."""
 OTHER_STEPS = (
     "same results, but other steps. Only their hash is compared, so they may differ by more"
 )
@@ -67,7 +67,7 @@ OTHER_STEPS = (
 
 @dataclass
 class Repetition:
-    """The runs of an experiment that were repeated."""
+    """The repeated runs of one experiment."""
 
     libraries: list[str]
     """The installed libraries that differ from the recorded libraries."""
@@ -142,7 +142,7 @@ def repeat(
 
 
 def _largest_needs(points: Iterable[ModelSettings]) -> Needs:
-    """Return the resources that suffice for a run of any of the points."""
+    """Return enough CPUs and memory for the most demanding of the points."""
     requests = [point.resources for point in points if isinstance(point, ExternalSettings)]
     memory_mb = max((request.memory_mb for request in requests if request.memory_mb), default=None)
     return Needs(max((request.cpus for request in requests), default=1), memory_mb)

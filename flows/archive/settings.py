@@ -1,9 +1,10 @@
 """Rewrite a stored experiment for the reviewer's machine. The run keys stay the same.
 
 Settings that are specific to the author's machine, such as servers and executors, are reset to
-their defaults, and the ledger becomes SQLite. File paths are replaced by paths in the archive, the
-model points to its reduced version (see `records.py`), and the path of the author's Python is
-removed. For example, `calibrate.data=/home/ann/shop/sales.csv` becomes `calibrate.data=sales.csv`.
+their defaults, and the ledger becomes SQLite. File paths are replaced by paths in the archive, and
+the path of the author's Python is removed. The model's settings now refer to the *reduced* version,
+which lists only the paths that the archive shows (see `records.py`). For example,
+`calibrate.data=/home/ann/shop/sales.csv` becomes `calibrate.data=sales.csv`.
 """
 
 from __future__ import annotations

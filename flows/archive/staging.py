@@ -1,8 +1,8 @@
 """Fill a temporary folder with an archive's project folder, including its workspace.
 
 The order in `stage` matters. Files come first, because the names that must be hidden are known only
-after every file is packed or left out. The text files of runs, the versions and the ledger are
-written after that, without those names. The author's project and ledger are only read.
+after every file is packed or left out. After that, the versions, the ledger and the runs' text
+files are written without those names. The author's project and ledger are only read.
 """
 
 from __future__ import annotations

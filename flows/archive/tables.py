@@ -1,10 +1,10 @@
-"""Choose which tables of runs, such as the tables of agents, an archive may contain.
+"""Choose which of the tables that runs recorded, such as agent tables, an archive may contain.
 
-The ledger stores the hash of each table, so a cell cannot be cleaned like a printed line. A table
-is packed either whole or not at all. It is left out if a cell contains a secret, a local path or a
-hidden name, or if another file with the same rows is left out. The table is then left out for all
-runs, and `records.py` removes it from the runs' details, so that `verify` does not report it as
-lost.
+The ledger stores the hash of each table, so private text cannot be removed from a cell as it can
+from a printed line. A table is packed either whole or not at all. It is left out if a cell contains
+a secret, a local path or a hidden name, or if another file with the same rows is left out. The
+table is then left out for all runs, and `records.py` removes it from the runs' details, so that
+`verify` does not report it as lost.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ def withheld_tables(
     Args:
         rows: the archived runs.
         every: all stored files of those runs.
-        project: the project's files. The reason for each table is added to `project.left_out`.
+        project: the project's files. The reason for leaving out each table is added to
+            `project.left_out`.
         names: the paths that the archive shows and hides.
     """
     outputs = {file.name for file in every} & project.left_out.keys()
@@ -62,7 +63,7 @@ def withheld_tables(
 
 
 def _patterns_of_copies(table: str, row: RunRow) -> list[str]:
-    """Return patterns for the other files of a run that may have the rows of a table."""
+    """Return name patterns for a run's other files that may contain the same rows as `table`."""
     patterns = [f"*table.{table.rpartition('.')[2]}.csv"]
     if table.endswith("agents"):
         patterns.append("*agents.csv")

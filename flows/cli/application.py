@@ -1,4 +1,4 @@
-"""The Typer application and options that commands share."""
+"""The Typer application, and the options that several commands share."""
 
 from __future__ import annotations
 

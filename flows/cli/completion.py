@@ -11,7 +11,10 @@ import typer
 
 TAKE_OVERRIDES = ("run", "optimise", "calibrate", "profile")
 OVERRIDE = re.compile(r"\+?\w+=[\w-]+")
-"""Matches the choice of a group, which determines the keys that can follow."""
+"""Matches an override that selects an option of a config group.
+
+The selected option determines which keys can follow.
+"""
 PLAIN_WORD = re.compile(r"[\w+=./-]+")
 
 
@@ -39,7 +42,7 @@ def complete(context: typer.Context, request: str | None) -> None:
 
 
 def _suggest_for_model(words: list[str], word: str) -> list[str]:
-    """Return the parameters or studies of the user's model, which Hydra does not know."""
+    """Suggest the parameters or studies of the user's model, since Hydra does not know them."""
     if not word.startswith(("parameters.", "+study=")):
         return []
     from quorumlab.flows.cli.model_help import offer_for

@@ -159,7 +159,8 @@ def run(
 def _import_shared_libraries() -> None:
     """Import the libraries that child processes share. Call this before any other late import.
 
-    The import is late because `--help` should be quick, and Windows cannot import that module.
+    `head_start` is imported inside this function because `--help` should be quick, and because that
+    module cannot be imported on Windows.
     """
     from quorumlab.flows.head_start import import_shared_libraries
 
@@ -177,7 +178,7 @@ def _overrides(
 
 
 def _show_configuration(arguments: list[str], config_name: str, *, multirun: bool) -> None:
-    """Answer `--cfg job`, and leave Hydra's other options to Hydra."""
+    """Print the configuration for `--cfg job`, and pass Hydra's other options on to Hydra."""
     from omegaconf import OmegaConf
 
     from quorumlab.flows.config.compose import job_values

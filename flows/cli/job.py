@@ -25,7 +25,8 @@ from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 def job(context: typer.Context, what: str) -> None:
     """Run the SLURM job that is stored in a folder.
 
-    Instead of a folder, `quorumlab.sbatch` passes an experiment name and the arguments of `run`.
+    The script `quorumlab.sbatch` passes no folder. It passes an experiment name and the arguments
+    of `run` instead.
     """
     from quorumlab.flows.cli.commands.job import run_job
     from quorumlab.flows.slurm.jobs import Job, jobs_of

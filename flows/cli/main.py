@@ -1,7 +1,8 @@
 """The command `quorumlab`: its signals, its errors and its exit code.
 
-The first Ctrl-C, or another signal to stop, becomes a `KeyboardInterrupt`, so that the command unwinds
-and its experiment can be resumed. A second Ctrl-C ends the process at once.
+The first Ctrl-C, or any other termination signal that quorumlab handles, becomes a
+`KeyboardInterrupt`, so that the command unwinds and its experiment can be resumed. A second Ctrl-C
+ends the process at once.
 
 Python discards an exception that is raised while a finalizer such as `__del__` runs. A signal that
 arrives at that moment would be lost, and the command would go on. `repeat_lost_stop` notices the
@@ -37,7 +38,7 @@ app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
 
 
 def main() -> None:
-    """Run the command line; every error ends as a paragraph on stderr and an exit code."""
+    """Run the command line, and turn every error into a message on stderr and an exit code."""
     for number in (signal.SIGINT, *STOP_SIGNALS):
         if signal.getsignal(number) != signal.SIG_IGN:  # as after nohup
             signal.signal(number, stop)
@@ -77,7 +78,7 @@ def main() -> None:
 
 
 def expect_system(arguments: list[str]) -> None:
-    """Refuse a command that cannot work on this system, before a missing module is imported.
+    """Refuse a command that needs a Unix system, before the import of a missing module can fail.
 
     `compare` makes this check later, because only some of its inputs need a Unix system.
     """
@@ -97,7 +98,7 @@ def stop(_: int, frame: FrameType | None) -> None:
 
 
 def repeat_lost_stop(lost: sys.UnraisableHookArgs) -> None:
-    """Stop again if the signal came during a finalizer, whose exceptions Python discards."""
+    """Repeat a stop signal that arrived during a finalizer, where Python discards exceptions."""
     if not isinstance(lost.exc_value, KeyboardInterrupt):
         sys.__unraisablehook__(lost)
         return

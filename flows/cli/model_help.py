@@ -1,8 +1,9 @@
 """The part of `run --help` and of tab completion that depends on the user's model.
 
-In a project, or after `--model`, both offer that model's parameters and the project's studies, and
-leave out the choices of the built-in network. To learn the parameters, quorumlab imports the model in
-a child process. It neither runs the model nor writes a file.
+Inside a project, or when `--model` is given, the help and the completion list the parameters of the
+user's model and the project's studies. They leave out the options that apply only to the built-in
+network model. To learn the parameters, quorumlab imports the model in a child process. quorumlab
+neither runs the model nor writes a file.
 """
 
 from __future__ import annotations
@@ -30,10 +31,10 @@ MAX_PARAMETERS = 40
 
 @dataclass(frozen=True)
 class ModelOffer:
-    """What a command line could set next."""
+    """The parameters and config group options that a partly typed command could set next."""
 
     groups: Mapping[str, Sequence[str]]
-    """The choices of each configuration group. The studies are those of the user's project."""
+    """The options of each config group. The group `study` lists only the project's studies."""
     built_in_studies: Sequence[str]
     has_users_model: bool = False
     parameters: Mapping[str, Any] = field(default_factory=dict)
@@ -43,7 +44,7 @@ class ModelOffer:
 
 
 def offer_for(words: Sequence[str]) -> ModelOffer:
-    """Return the offer for the words that follow `quorumlab run`, however incomplete they are."""
+    """Return what could be set next, given the possibly incomplete words after `quorumlab run`."""
     from quorumlab.flows.config.overrides import choices_of
 
     options, choices = _parse(words)

@@ -1,9 +1,9 @@
 """Compose a study: turn files and overrides into a validated configuration and its points.
 
 An *override* is an argument such as `parameters.tills=2`. A *sweep* is an override with several
-values. A *point* has a label, and the settings in which it differs from the configuration.
-quorumlab uses Hydra only to merge settings, and expands sweeps itself, because all points belong to
-one experiment.
+values. A *point* consists of a label and the settings that differ from the shared configuration.
+quorumlab uses Hydra only to merge settings. Sweeps are expanded by quorumlab, not by Hydra, because
+all points belong to one experiment.
 
 **Composing already runs the user's code.** The model's parameters and their defaults are part of
 the settings, and can be read only from the model. Overrides and interpolations may refer to the
@@ -19,12 +19,14 @@ and briefly tests the model (`sim_core.user_models`). `values.read_values` stops
 2. `sweeps` expands the sweeps into one list of overrides for each combination.
 3. `hydra_config` lets Hydra merge the files (`search_path`, `project_files`) and the overrides.
    `hydra_errors` and `quoting` explain Hydra's errors.
-4. `values` lets the model complete the merged values, which the model's schema then validates.
-   Steps 3 and 4 are done for the configuration, and again for each combination. Before validation,
-   `offered_intervention` removes an intervention if only the model's file sets it.
-5. `points` combines the sweeps with the points and parts of a study, `labels` names them, and
-   `design_points` makes the points of a design. `tables`, `calibration` and `search` add the
-   settings for a table of draws, a calibration or a search.
+4. `values` lets the model complete the merged values, and then validates them against the model's
+   schema. Steps 3 and 4 are done for the shared configuration, and again for each combination of
+   the sweep. Before validation, `offered_intervention` removes an intervention if only the model's
+   file sets it.
+5. `points` combines the sweeps with the study's named points, which may have sweeps or designs of
+   their own. `labels` names the resulting points, and `design_points` makes the points of a design.
+   `tables`, `calibration` and `search` add the settings for a table of values for uncertain inputs,
+   a calibration or a search.
 6. `derived_values` keeps the interpolations that depend on values which are drawn later, and
    `command_line` records the command.
 

@@ -12,10 +12,11 @@ from quorumlab.sim_core.system.folders.project import project_folder
 
 
 def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConfig:
-    """If the configuration is a calibration, return it with the content of `calibrate.data`.
+    """Return the configuration. For a calibration, add the content of the file `calibrate.data`.
 
     Raises:
-        UserError: the data cannot be read or does not suit the noise, or there are several points.
+        UserError: the data cannot be read or does not suit the noise model, or there are several
+            points.
     """
     settings = config.calibrate
     if settings.data is None:

@@ -9,8 +9,8 @@ These choices are looked up once, during composition, and stored in the configur
 run is visible only in the caller's thread, but the results are published by another process, or by
 a later `resume` or `publish`.
 
-MLflow keeps the store and the experiment in its environment variables, even when they are set in
-Python. A command that has not imported MLflow can therefore read them without the import, which
+MLflow records the chosen store and experiment in environment variables, even if they were chosen
+through its Python API. A command can therefore read both choices without importing MLflow, which
 would take seconds.
 """
 

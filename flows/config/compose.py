@@ -5,12 +5,13 @@ The package's docstring lists the steps in order.
 The *base* configuration is composed from the overrides that are common to all combinations of a
 sweep. Each combination is then composed as a whole, and its point keeps only the sections that
 differ from the base. Changing individual values of the base would not be enough: an override may
-choose another file of a group, and interpolations may depend on the override.
+select another file from a config group, and interpolations may depend on the override.
 
 `points.py` creates the points.
 
-`load_values` freezes the user's project and briefly tests the model, so the functions here may take
-seconds and raise the model's errors. The planning cache lets all points share one frozen version.
+`load_values` takes a snapshot of the user's project and briefly tests the model, so the functions
+here may take seconds and raise the model's errors. A cache (`planning_cache`) lets all points share
+one snapshot of the project.
 """
 
 from __future__ import annotations
@@ -89,11 +90,13 @@ def compose_experiment(
             `hydra.sweeper.params` is always swept.
         preview: Called with the first point's unvalidated values, before the model is loaded.
         points: Named points to add to the study. Maps each label to the point's overrides.
-        given: Rows of values from Python. The rows are swept too.
-        parts: For each row of `given`, the names of the parts of the study that contain the row.
+        given: Rows of values passed from Python. The experiment sweeps over these rows too.
+        parts: For each row of `given`, the names of the study's parts that contain the row. A
+            *part* is a named point with its own sweep or design.
 
     Raises:
-        ConfigurationError: an unknown key or choice, a wrong type or value.
+        ConfigurationError: a key or a config group option is unknown, or a value is invalid or has
+            the wrong type.
     """
     typed = [
         *overrides,
@@ -145,14 +148,15 @@ def compose_study(
     given: Rows = ((),),
     parts: Parts = (),
 ) -> tuple[ExperimentConfig, list[Point]]:
-    """Like `compose_experiment`, but also accept a search, for which no points are returned.
+    """Like `compose_experiment`, but also accept a search. For a search, return no points.
 
     Args:
         overrides: Overrides in Hydra's grammar, such as `parameters.tills=2`.
         multirun: Whether overrides may be sweeps.
         points: Named points to add to the study. Maps each label to the point's overrides.
-        given: Rows of values from Python. The rows are swept too.
-        parts: For each row of `given`, the names of the parts of the study that contain the row.
+        given: Rows of values passed from Python. The experiment sweeps over these rows too.
+        parts: For each row of `given`, the names of the study's parts that contain the row. A
+            *part* is a named point with its own sweep or design.
     """
     try:
         return compose_experiment(
@@ -178,8 +182,8 @@ def _flags(config_name: str, *, multirun: bool = False) -> list[str]:
 def _with_baseline(config: ExperimentConfig, study: StudyPoints) -> ExperimentConfig:
     """Return the configuration with its baseline resolved to the label of a point.
 
-    A named point of the study may expand to several points. If the baseline is such a point, the
-    first of them is used.
+    A named point of the study may expand to several points. If the baseline is such a named point,
+    the first of the resulting points is used.
 
     Raises:
         ConfigurationError: the baseline is neither a label nor a named point of the study.
@@ -205,11 +209,13 @@ def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
 def compose_optimisation(
     overrides: Sequence[str], *, config_name: str = "config", given: Sequence[Given] = ()
 ) -> ExperimentConfig:
-    """Return the configuration of an optimisation, with the settings of each group choice.
+    """Return the configuration of an optimisation.
+
+    If a factor is a config group, the result includes the settings of each option to be tried.
 
     Raises:
-        ConfigurationError: an unknown key or choice, a wrong type or value, or the study also has
-            named points, a sweep or a design.
+        ConfigurationError: a key or a config group option is unknown, or a value is invalid or has
+            the wrong type. Also raised if the study has named points, a sweep or a design.
     """
     typed = [*overrides, *given]
     with initialized(overrides, config_name) as (overrides, workspace):
@@ -237,7 +243,7 @@ def job_values(
     Interpolations are resolved, the model's defaults are included, and a sweep is shown as points.
 
     Raises:
-        ConfigurationError: an unknown key or choice.
+        ConfigurationError: a key or a config group option is unknown.
     """
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
@@ -293,7 +299,8 @@ def _load_base(
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
     """Load the values that all points share, and the study's points.
 
-    If the sweep supplies the model or required values, its first combination is loaded instead.
+    If the sweep supplies the model or a required value, the sweep's first combination is loaded
+    instead.
     """
     swept = [word for word in first if word not in common]
     if any(key_of(word) == "model" or isinstance(word, Given) for word in swept):

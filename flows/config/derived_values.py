@@ -4,14 +4,15 @@ Hydra resolves an interpolation once. But a design, a search or a draw sets its 
 without Hydra. For example, with `parameters.staff=${parameters.tills}`, a run that draws 3 tills
 must also get a staff of 3, and not the number that Hydra resolved.
 
-1. `interpolations_in` adds the model's unresolved interpolations to the field `interpolations` of
-   its settings. If they refer to values outside the model's sections, those values are added too.
+1. `interpolations_in` adds the unresolved interpolations to the field `interpolations` of the
+   model's settings. If the interpolations refer to values outside the model's sections, those
+   values are added too.
 2. `sim_core.runs.derived` evaluates those interpolations whenever a value is set. That module
    supports only plain references and formulas. If a key can be set only through Hydra,
    `why_composed` returns the reason.
-3. `with_needed_interpolations` finally drops the interpolations that depend on no drawn or searched
-   key. The field is part of the run keys, and a value must give the same run key whether it was
-   typed or interpolated.
+3. `with_needed_interpolations` finally drops the interpolations that do not depend on any key set
+   by a random draw or a search. This is needed because the field is part of the run keys, and a
+   value must give the same run key whether it was typed or interpolated.
 """
 
 from __future__ import annotations
@@ -72,7 +73,7 @@ def _sections_of(model: str) -> set[str]:
 
 
 def _used_by(keys: set[str], texts: Mapping[str, str]) -> dict[str, str]:
-    """Return the interpolations of the given keys and sections, and those they depend on."""
+    """Return the interpolations in the given keys and sections, and in all keys they refer to."""
     used = {key: text for key, text in texts.items() if overlap([key], keys)}
     keys_and_sources = keys.union(*(sources_in(*item) for item in used.items()))
     return used if keys_and_sources == keys else _used_by(keys_and_sources, texts)
@@ -108,12 +109,12 @@ def why_composed(settings: Mapping[str, Any], key: str) -> str | None:
 def with_needed_interpolations(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, list[Point]]:
-    """Keep only the interpolations that depend on drawn or searched keys.
+    """Keep only the interpolations that depend on keys set by a random draw or a search.
 
     The others are dropped because interpolations are hashed into the run keys.
 
     Raises:
-        ConfigurationError: such an interpolation cannot be evaluated without Hydra.
+        ConfigurationError: an interpolation that is kept cannot be evaluated without Hydra.
     """
     keys = [*config.drawn_keys, *config.optimise.factors]
     base = config.model_dump(mode="json")

@@ -34,7 +34,7 @@ def design_points(
     """Return the points of a configuration's design, each validated like any other point.
 
     Args:
-        config: The configuration that has the design.
+        config: The configuration that defines the design.
         compose: Composes the configuration with additional overrides.
         base: Each point stores the settings that differ from this configuration. By default,
             `config`.
@@ -42,7 +42,8 @@ def design_points(
             environment variables or resources depend on a factor.
 
     Raises:
-        ConfigurationError: naming the factor, and what is wrong with it or one of its values.
+        ConfigurationError: a factor or one of its values is invalid. The message names the factor
+            and the problem.
     """
     design = config.design
     place = "design.factors"
@@ -78,7 +79,7 @@ def design_points(
 
 
 def _one_at_a_time(design: OneAtATimeDesign, base: Mapping[str, Any]) -> list[tuple[Any, ...]]:
-    """Return a row for the base configuration, and a row for each other value of each factor."""
+    """Return a row for the base configuration, then rows that each change a single factor."""
     rows = [(KEEP,) * len(design.factors)]
     for key, factor in design.factors.items():
         base_value = value_at(base, f"{key}.kind" if is_group(key) else key)
@@ -122,11 +123,12 @@ def checked_maker(
         rows: The rows to check, each with one value per factor.
         compose: Composes the configuration with additional overrides.
         place: The setting that defines the factors, for error messages.
-        composed: The factors whose values Hydra must compose, as it does for the choices of a
-            group.
+        composed: The factors whose values Hydra must compose, as it does for the options of a
+            config group.
 
     Raises:
-        ConfigurationError: naming the factor, and what is wrong with it or one of its values.
+        ConfigurationError: a factor or one of its values is invalid. The message names the factor
+            and the problem.
     """
     refuse_unfit(factors, place)
 
@@ -148,8 +150,8 @@ def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
     """Check the factors, as far as that is possible without a configuration.
 
     Raises:
-        ConfigurationError: a factor cannot affect results, or a value of a group is not one of its
-            choices.
+        ConfigurationError: a factor cannot affect results, or a factor is a config group and one of
+            its values is not an option of that group.
     """
     for key, factor in factors.items():
         if key == "simulation.steps":

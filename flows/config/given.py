@@ -16,7 +16,8 @@ from quorumlab.sim_core.schema import copied
 class Given(str):
     """A key with its value from Python.
 
-    The string itself is the equivalent override, which is used for labels and the recorded command.
+    This is a subclass of `str`. Its text is the equivalent `KEY=VALUE` override, which is used for
+    labels and for the recorded command.
     """
 
     __slots__ = ("key", "value")
@@ -43,7 +44,10 @@ class Given(str):
 Rows = Sequence[Sequence[Given]]
 """The values of each point."""
 Parts = Sequence[tuple[str, ...]]
-"""For each row, the names of the parts that contain the row. Empty for a study without parts."""
+"""For each row, the names of the study's parts that contain the row.
+
+A *part* is a named point with its own sweep or design. The sequence is empty if there are no parts.
+"""
 
 
 def set_key(values: dict[str, Any], key: str, value: Any) -> None:

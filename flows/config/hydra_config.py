@@ -1,4 +1,4 @@
-"""Compose `conf/`, plug-ins and overrides into plain values with Hydra.
+"""Use Hydra to compose `conf/`, plug-ins and overrides into ordinary Python values.
 
 Hydra keeps its state in globals, so everything here happens within `initialized`, which afterwards
 restores the calling program's Hydra instance. Composition has two steps:
@@ -8,13 +8,13 @@ restores the calling program's Hydra instance. Composition has two steps:
 2. `composed` resolves the interpolations, after checking that they read no environment variable and
    do not grow too large.
 
-Hydra needs about a fifth of a second for one composition, which would be minutes for a sweep of a
-thousand points. `unresolved` therefore takes a shortcut. It passes to Hydra only the overrides that
-may change the structure of the configuration, and caches the result. The remaining overrides,
+Hydra needs about a fifth of a second for one composition, which would add up to minutes for a sweep
+of a thousand points. `unresolved` therefore takes a shortcut. It passes to Hydra only the overrides
+that may change the structure of the configuration, and caches the result. The remaining overrides,
 called *plain*, each set one simple value, and are applied to a copy of the cached result. For
-example, the points of `model=external parameters.tills=1,2,3` share the one composition of
-`model=external`. If the shortcut could give another result, as when a key is set twice, Hydra gets
-all overrides.
+example, the points of `model=external parameters.tills=1,2,3` share a single composition of
+`model=external`. If the shortcut could give a different result, as when a key is set twice, all
+overrides are passed to Hydra.
 """
 
 from __future__ import annotations
@@ -169,7 +169,7 @@ def _resolve_keys(config: Any, keys: Iterable[str]) -> Values:
 
 
 def _with_formulas(value: Any, key: str = "") -> Any:
-    """Return a part of a configuration in which OmegaConf can resolve each `${calc:...}`."""
+    """Return `value` with each `${calc:...}` rewritten so that OmegaConf can resolve it."""
     if isinstance(value, dict):
         return {name: _with_formulas(part, f"{key}.{name}") for name, part in value.items()}
     if isinstance(value, list):
@@ -229,7 +229,7 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
 def _is_plain(override: str) -> bool:
     """Return whether an override is plain, meaning that it sets a single value.
 
-    An override that chooses a file from one of the user's groups is not plain.
+    An override that chooses a file from one of the user's config groups is not plain.
     """
     if not PLAIN.fullmatch(override):
         return False
@@ -314,7 +314,7 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
 
 
 def provide_plugins(overrides: Iterable[str]) -> None:
-    """Register with Hydra each plug-in that the overrides choose, with its schema's defaults.
+    """Register the plug-ins that the overrides choose with Hydra, using their schemas' defaults.
 
     Raises:
         ConfigurationError: a chosen plug-in cannot be used.

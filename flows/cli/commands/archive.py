@@ -1,11 +1,11 @@
 """The `archive` command: pack experiments with everything that others need to repeat them.
 
 `flows/archive/__init__.py` explains the contents of an archive. If an experiment draws its inputs
-from a calibration, this module adds that calibration too. It then stages the project in a temporary
-folder, and writes the reports again from the staged ledger. The author's reports are not copied,
-because they may contain local paths or be older than the runs. A final scan of all files warns of
-local paths that could not be removed, and raises if the settings contain a password. Only then is
-the ZIP file written.
+from a calibration, this module adds that calibration too. It then *stages* (assembles) the
+archive's project and ledger in a temporary folder, and writes the reports again from that ledger.
+The author's reports are not copied, because they may contain local paths or be older than the runs.
+A final scan of all files warns of local paths that could not be removed, and raises an error if the
+settings contain a password. Only then is the ZIP file written.
 """
 
 from __future__ import annotations
@@ -134,7 +134,7 @@ def _select_experiments(ledger: Ledger, names: Sequence[str]) -> list[Experiment
 
 
 def _write_report(workspace: Path, name: str) -> tuple[Origin, Outcome]:
-    """Write an experiment's result files from the staged ledger, so that both agree."""
+    """Write an experiment's result files from the archive's ledger, so that they match it."""
     config = stored_config(workspace, name)
     folder = Workspace(workspace).experiment(name)
     changes = {
@@ -171,7 +171,7 @@ def _stale_posterior_warnings(
 
 
 def _check_private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
-    """Yield a warning about local paths that could not be removed because the study needs them.
+    """Yield a warning about any local paths that had to be kept because the study needs them.
 
     Raises:
         UserError: a setting seems to contain a password.

@@ -1,4 +1,4 @@
-"""The `benchmark` command: measure, show, save and publish."""
+"""The `benchmark` command: measure quorumlab's speed, then show, save and publish the results."""
 
 from __future__ import annotations
 
@@ -159,9 +159,9 @@ def show_report(
 
 
 def _show_programs(rows: Sequence[Mapping[str, Any]], console: Console) -> None:
-    """Print the resources that whole programs used.
+    """Print the CPU time, memory and disk space used by the cases that run a whole program.
 
-    The driver is the main process, without workers and servers.
+    The driver's figures cover only the main process, not the workers or servers.
     """
     table = _new_table("driver's CPU, s", "driver's peak, MB", "disk, MB")
     for row in rows:

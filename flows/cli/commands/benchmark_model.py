@@ -69,7 +69,7 @@ def benchmark_model(
     rule: Rule = Rule(),  # noqa: B008 - it is frozen
     output: Path | None = None,
 ) -> list[str]:
-    """Time each point of a configuration, save the report, and return the slower points.
+    """Time each point of a configuration, save the report, and return the points that got slower.
 
     Args:
         compose: Takes additional overrides, and returns the configuration and its points.

@@ -77,7 +77,7 @@ def compare_experiments(
         group: A column of a recorded table, to compare within each of its groups.
         html_file: Where to write an HTML report.
         opening: A string to print before the comparison.
-        where: Use only the points with these values of factors.
+        where: Use only the points whose factors have these values.
 
     Raises:
         UserError: an experiment, point or metric is unknown, the versions of the model differ, or
@@ -222,7 +222,8 @@ def expect_one_version(
 ) -> list[str]:
     """Check that all results come from one version of the model and of its components.
 
-    Different programs count as different designs, not as different versions.
+    If the experiments run different programs, that counts as a difference in design, not as a
+    difference in version.
 
     Args:
         origins: Where the results of each experiment come from.

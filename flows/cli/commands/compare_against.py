@@ -61,7 +61,7 @@ def compare_against(
         deterministic: The model uses no randomness, so differences are exact.
         group: A column of a recorded table, to compare within each of its groups.
         html_file: Where to write an HTML report.
-        where: Use only the points with these values of factors.
+        where: Use only the points whose factors have these values.
 
     Raises:
         UserError: an experiment or a metric is unknown, or the experiments share no point.

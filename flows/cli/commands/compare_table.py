@@ -65,7 +65,7 @@ def compare_table(
         percentiles: Percentiles across runs to report as well.
         tradeoff: Two metrics, for which the cost per unit of effect is reported.
         html_file: Where to write an HTML report.
-        where: Use only the points with these values of factors.
+        where: Use only the points whose factors have these values.
 
     Raises:
         UserError: the table cannot be read, or has no such column or point.

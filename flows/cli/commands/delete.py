@@ -1,4 +1,7 @@
-"""The command `clean EXPERIMENT`: delete its files, rows, checkpoints and MLflow runs."""
+"""The command `clean EXPERIMENT`: delete an experiment.
+
+This removes the experiment's files, ledger rows, checkpoints and MLflow runs.
+"""
 
 from __future__ import annotations
 
@@ -172,7 +175,7 @@ def _delete_from_mlflow(
     *,
     is_for_good: bool,
 ) -> None:
-    """Delete the experiment's MLflow runs from the server and the workspace. Warn on failure."""
+    """Delete the experiment's runs from its MLflow server and the local MLflow. Warn on failure."""
     places = []
     with suppress(ValidationError):  # the settings were written by another release
         tracking = TrackingConfig.model_validate(experiment.config.get("tracking", {}))

@@ -217,7 +217,7 @@ def check_plugins() -> Iterator[CheckResult]:
 
 
 def check_machine(folder: Path) -> Iterator[CheckResult]:
-    """Check free memory, and the disk of a workspace."""
+    """Check the free memory, and the disk on which the workspace is stored."""
     memory = psutil.virtual_memory().available
     advice = "Set profile=edge, which needs 0.3 GB"
     yield _check_free_space("memory", memory, 3 * GIGABYTE // 10, advice)
@@ -242,7 +242,7 @@ def check_server(variable: str, *, is_needed: bool) -> CheckResult:
 
     Args:
         variable: The name of the environment variable.
-        is_needed: Whether an unreachable server is reported as a problem, and not as a warning.
+        is_needed: Whether an unreachable server is reported as a problem rather than a warning.
     """
     address = os.environ.get(variable, "")
     if not address:

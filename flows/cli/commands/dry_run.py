@@ -119,7 +119,7 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
 def _model_lines(
     config: ExperimentConfig, plan: Plan, trials: Mapping[int, TriedRun]
 ) -> list[Note]:
-    """Return the model's notes on the first point, and any further notes on a few other points."""
+    """Return the notes about the model at the first point, plus any new notes from a few others."""
     first, *others = list(trials)[:DESCRIBED_POINTS]
     configs = plan.examples
     model = load_model(configs[first].model)
@@ -174,7 +174,7 @@ def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
 
 
 def _shortage_warnings(totals: Totals, config: ExperimentConfig) -> Iterator[Note]:
-    """Warn if this machine lacks the memory for the results, or the disk space."""
+    """Warn if this machine has too little memory or disk space for the results."""
     advice = "Run fewer replicates or points"
     memory_mb = usable_memory_mb()
     if totals.results_mb > memory_mb:

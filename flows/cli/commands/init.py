@@ -1,4 +1,4 @@
-"""`quorumlab init`: the files of a new project, with an example or with the user's model."""
+"""`quorumlab init`: write the files of a new project, for an example model or the user's model."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ PLAIN_KEY = re.compile(r"\+*\w+(\.\w+)+|check_seed|seed_parameter|stop_when|isol
 
 
 class Example(NamedTuple):
-    """An example project. The template of its model's file is `KIND_model.yaml`."""
+    """An example project. Its file in `conf/model` is made from the template `KIND_model.yaml`."""
 
     folder: str
     """The suggested folder, and the model's name if no folder is given."""
@@ -148,7 +148,7 @@ def _example_files(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
 
 
 def _default_model_files(folder: Path, model: str) -> dict[str, str]:
-    """Return the files that make a model the default, unless the project has config files."""
+    """Return the files that make a model the default, or none if `conf/` already has YAML files."""
     if any(folder.glob("conf/**/*.yaml")):
         return {}
     return {
@@ -268,7 +268,7 @@ def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str
 def _binding_template_values(settings: ExternalSettings) -> dict[str, Any]:
     """Return template values for the detected binding, which defines how the model is called.
 
-    The values contain the binding both as a description and as settings.
+    The values include both a readable description of the binding and the settings that specify it.
     """
     binding = binding_of(settings)
     trial = binding.trial or FirstLook()

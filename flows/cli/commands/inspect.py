@@ -101,9 +101,9 @@ def _summary_lines(
 
 
 def _with_live_states(rows: Sequence[RunRow], activity: Activity) -> list[RunRow]:
-    """Return the runs. A "running" run that no worker is executing is reported as planned.
+    """Return the runs, with "running" changed to "planned" for those that no worker is executing.
 
-    The ledger marks all runs of a batch as running at once.
+    This is needed because the ledger marks all runs of a batch as running at the same time.
     """
     executing = {key for worker in activity.executing for key in worker.run_keys}
     return [

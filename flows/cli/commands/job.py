@@ -2,8 +2,8 @@
 
 A study may need more time than one allocation provides. Shortly before the limit, the job receives
 SIGUSR1, and stops as it would for Ctrl-C. The job then asks SLURM to requeue it, and the next
-allocation resumes the experiment. A job that loses a service is requeued too, provided that it has
-stored some progress first.
+allocation resumes the experiment. A job that loses its connection to a service, such as Ray, is
+requeued too, provided that it has stored some progress first.
 
 Two rules keep a job from being requeued indefinitely. The job fails if it held the workspace's lock
 but stored nothing during a whole allocation. This happens, for example, if a single run has no
@@ -196,7 +196,7 @@ def _run(job: Job, reporter: _Reporter) -> None:
 
 
 def _without_shared_files(config: ExperimentConfig, reporter: _Reporter) -> dict[str, object]:
-    """Return the config sections that keep a job from using the SQLite files of `quorumlab up`."""
+    """Return changed config sections, so that a job avoids the SQLite files of `quorumlab up`."""
     changes: dict[str, object] = {}
     is_up = bool(read_services(config.workspace))
     is_shared = is_up or config.ledger.kind != "sqlite" or is_on_network(config.workspace)

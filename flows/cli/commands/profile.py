@@ -89,7 +89,7 @@ def _expect_nothing_timed(timed: Sequence[str]) -> None:
 
 @contextmanager
 def _recording(config: ExperimentConfig, plan: Plan, folder: Path) -> Iterator[None]:
-    """Write the log, and samples of the machine's resource use, to the profile's folder."""
+    """Write the log to the profile's folder, along with samples of the machine's resource use."""
     log = LogTarget(settings=LoggingConfig(level="DEBUG"), folder=folder, experiment=plan.name)
     keep = partial(append_entry, folder)
     with open_log(log), resource_samples(config.monitoring.every_seconds, keep=keep):
@@ -101,7 +101,7 @@ def _profile_user_model(
 ) -> dict[str, Any]:
     """Profile a user's model in the model's interpreter.
 
-    Return a benchmark report, which is based on runs without a profiler.
+    Return a benchmark report. Its timings come from runs without a profiler.
     """
     with subjects_of(plan, [0], config.workspace) as (subject,):
         _expect_nothing_timed(() if subject.is_python else timed)

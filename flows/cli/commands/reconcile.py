@@ -1,4 +1,4 @@
-"""The commands `reconcile` and `publish`: update Prefect, MLflow and abandoned experiments.
+"""The commands `reconcile` and `publish`: update Prefect and MLflow, resume abandoned experiments.
 
 A killed process cannot report that it has ended. The ledger is the source of truth, and
 `find_repairs` compares everything else with it:
@@ -7,7 +7,7 @@ A killed process cannot report that it has ended. The ledger is the source of tr
   it came from a deployment, its flow run is scheduled again for Prefect's worker. Otherwise it is
   resumed in this process. If its flow run was cancelled, the experiment is only marked as
   interrupted.
-- A flow run that is still open in Prefect is set to the state that follows from the ledger.
+- A flow run that is still open in Prefect is set to the state that matches the ledger.
 - Runs that have ended but are missing from MLflow are published.
 
 `repair` then carries out each `Repair`, and all hash chains are verified at the end.
@@ -150,7 +150,7 @@ def find_repairs(
 def _experiment_of(parameters: dict[str, Any]) -> str | None:
     """Return the name of a flow run's experiment.
 
-    Return None if the parameters cannot be read, because another release wrote them.
+    Return None if the parameters were written by another release and cannot be read.
     """
     if isinstance(name := parameters.get("name"), str):
         return name
@@ -167,7 +167,7 @@ def _unpublished(ledger: Ledger, name: str) -> int:
 
 
 def _broken_chains(ledger: Ledger) -> list[Break]:
-    """Verify each attempt that any experiment uses. Attempts are read in chunks, and only once."""
+    """Verify each attempt that any experiment uses. Attempts are read in chunks, each only once."""
     seen: set[int] = set()
     broken: dict[int, Break] = {}
     for experiment in ledger.experiments():

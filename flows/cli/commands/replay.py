@@ -1,8 +1,8 @@
 """The command `replay`: execute a stored run again, to check it or to restore it.
 
 A run is identified by a prefix of its key. Several experiments may use the same run, with different
-attempts or horizons, and a `Use` pairs the run with one of those experiments. The *head* is the
-last hash of a run's chain, and covers all of the run's steps.
+attempts or *horizons* (numbers of steps). A `Use` pairs the run with one of those experiments. The
+*head* is the last hash of a run's chain, and covers all of the run's steps.
 
 - If an attempt is damaged, `_restore` simulates it again. The new rows replace the damaged rows
   only if they lead to the stored heads, so a restoration never changes a finished result.
@@ -10,9 +10,9 @@ last hash of a run's chain, and covers all of the run's steps.
   and tables without a tolerance. An earlier release may have hashed the same steps differently, so
   a run from such a release also passes if all its results are the same.
 
-A replay that reproduces the stored head also restores damaged tables, and outputs that are missing
-from the user's folder. `replay_script.py` and `replay_debug.py` implement the options `--script`
-and `--pdb`.
+A replay that reproduces the stored head also restores damaged tables, and delivers any outputs that
+are missing from the user's folder. `replay_script.py` and `replay_debug.py` implement the options
+`--script` and `--pdb`.
 """
 
 from __future__ import annotations
@@ -97,10 +97,12 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
 
 
 def _uses_to_compare(uses: Sequence[Use]) -> list[Use]:
-    """Return the uses to replay, which include the longest result of each attempt.
+    """Return the (experiment, run) pairs to replay.
+
+    For each attempt, the result with the most steps is included.
 
     A shorter result is included too if it has tables, because the longer result does not contain
-    those tables. If the longest use has no result, it is also included.
+    those tables. The last pair in `uses` is also included if it has no result.
     """
     results = {
         (row.id, row.horizon if descriptions(row.details) else None): (experiment, row)
@@ -183,7 +185,10 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
 
 
 def _restore(ledger: Ledger, uses: Sequence[Use], console: Console) -> bool:
-    """Simulate each result of a damaged attempt, and restore the attempt if all heads match."""
+    """Simulate each result of a damaged attempt again, and restore the attempt if all match.
+
+    A result matches if its *head* (the last hash of its chain) equals the stored head.
+    """
     experiment, row = max(uses, key=lambda use: (use[1].state in WITH_RESULT, use[1].horizon))
     key = row.run_key
     stored = horizons_in_use(ledger, row.id)
@@ -248,7 +253,10 @@ def find_run(ledger: Ledger, start: str) -> Use:
 
 
 def uses_of(ledger: Ledger, start: str) -> list[Use]:
-    """Return every use of the run whose key begins with `start`. `find_run` takes the last use."""
+    """Return an (experiment, run) pair for each experiment that uses a given run.
+
+    The run is the one whose key begins with `start`. `find_run` takes the last pair.
+    """
     if len(keys := keys_that_begin_with(ledger, start)) != 1:
         raise UserError(
             f"{len(keys)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
@@ -341,7 +349,7 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
 
 
 def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> None:
-    """Print whether a run from before 0.3.0 was affected by generators that shared one seed."""
+    """Print whether a run from before 0.3.0 was affected by random generators sharing one seed."""
     with console.status("replaying with a seed for each generator"):
         (last,) = deque(simulate(spec), maxlen=1)
     comparison = compare_contents(_content_of(stored), _content_of(last), old_is_stored=True)

@@ -1,4 +1,4 @@
-"""`replay --pdb`: debug the current files with the parameters and seed of a stored run.
+"""`replay --pdb`: debug the model's current code with the parameters and seed of a stored run.
 
 The current files are used because users add breakpoints after the failure. The option is not called
 `--debug`, because that option shows quorumlab's tracebacks.
@@ -109,7 +109,7 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
 
 
 def _with_current_files(stored: ExternalSettings, workspace: Path) -> ExternalSettings:
-    """Return the settings with a new version that is made from the current files.
+    """Return the settings, changed to refer to a new version made from the project's current files.
 
     The model's process is used only to inspect the model and has no terminal, so it must ignore
     `breakpoint()`.

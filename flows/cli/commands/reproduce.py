@@ -4,8 +4,9 @@ The command answers two questions. *Verifying* checks whether the stored results
 executes none of the author's source code. *Repeating* checks whether the model gives those results
 on this machine.
 
-1. `flows/archive/container.py` checks names, sizes and checksums, and unpacks the archive. A folder
-   that already contains this archive is reused, and any files changed in it are listed.
+1. `flows/archive/container.py` checks names, sizes and checksums, and unpacks the archive. If the
+   folder already contains this archive, the folder is reused, and any files that have been changed
+   there are listed.
 2. `_find_faults` recomputes the key and the hash chain of every run. It also compares the ledger
    with `runs.parquet`, because readers take the numbers from that file. The comparison covers only
    the run IDs and the numeric columns that exist in both. An experiment without that file passes
@@ -181,7 +182,7 @@ def _unpack(archive: ZipFile, folder: Path) -> None:
 
 
 def _find_faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
-    """Yield a message for each broken hash chain, and each mismatch with `runs.parquet`."""
+    """Yield a message for each broken hash chain and for each mismatch with `runs.parquet`."""
     name = experiment.name
     for broken in verify_runs(ledger, ledger.runs_of(name)).values():
         yield f"{name}, run {broken.run_key[:12]}, step {broken.step}: {broken.message}"

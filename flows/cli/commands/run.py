@@ -3,8 +3,10 @@
 `run` passes a composed study to `flows.launch`. `resume` has no command line to compose a study
 from, so it reads the settings from the ledger:
 
-1. If the experiment still belongs to a SLURM job, the job is shown or submitted again.
-2. If the overrides restore the sizes from before an unfinished extension, that extension is undone.
+1. If the experiment still belongs to a SLURM job, an active job is shown, and a job that ended
+   before it wrote to the ledger is submitted again.
+2. If an extension is unfinished, and the overrides ask for the experiment's earlier size (such as
+   its earlier number of replicates), the extension is undone.
 3. If nothing is left to simulate, the results are reported. No Prefect flow starts, because
    reporting must work even if the model is unavailable, or if another command is extending the
    experiment.
@@ -180,7 +182,8 @@ def resume_experiment(
 def _resume_slurm_job(workspace: Path, name: str, keys: dict[str, Any], console: Console) -> bool:
     """Handle an experiment whose SLURM job is active, or ended before it wrote to the ledger.
 
-    Return True if the job was shown or submitted again, so that the caller has nothing left to do.
+    Return True if an active job was shown, or an ended job was submitted again. The caller then has
+    nothing left to do.
     """
     if (job := next(iter(jobs_of(workspace, name)), None)) is None or job.progress.has_results:
         return False
@@ -233,7 +236,7 @@ def _results_match_settings(
 
 
 def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> None:
-    """Print which files a user's model can still change outside its private copy.
+    """Print which files a user's model can still change outside its private copy of the project.
 
     Some commands, such as the dry run, do not deliver a run's output files to the project. These
     commands call this function before they start a run.

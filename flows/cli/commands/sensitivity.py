@@ -1,4 +1,4 @@
-"""The `sensitivity` command: split the variance of results between factors and seeds."""
+"""The `sensitivity` command: show how much of the results' variance is due to factors and seeds."""
 
 from __future__ import annotations
 

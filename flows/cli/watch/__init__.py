@@ -2,10 +2,10 @@
 
 A *round* is one ordinary experiment. `loop.py` runs all rounds in one process, so libraries are
 imported only once. `inputs.py` decides which files to watch, and `saves.py` detects when one of
-them is saved. `made.py` deletes the experiments of intermediate rounds, so that an afternoon of
-edits does not fill the workspace.
+them is saved. `made.py` deletes the experiments of intermediate rounds, so that hours of editing do
+not fill the workspace.
 
-For example, the user saves `model.py` while a round is running. The round stops, since its answer
+For example, the user saves `model.py` while a round is running. The round stops, since its results
 would be out of date, and the next round begins. This package does not decide which runs are
 simulated again: each round reuses stored runs as any command does
 (`sim_core/user_models/reuse.py`).

@@ -3,13 +3,14 @@
 The choice depends on the experiment's settings and on the files that its runs have used. Until a
 round has produced an answer, every file in the project's snapshot is watched. After that, the set
 is narrowed to the files that the runs recorded as used (`UsedFiles`), so that saving an unused file
-such as `plot.py` does not start a round. The records also add inputs outside the project, and paths
-where a run looked for a file and found none.
+such as `plot.py` does not start a round. The runs' records also add two kinds of path to the set:
+inputs outside the project, and paths where a run looked for a file and found none.
 
-A model's outputs must not start a round, or the rounds would never end. Delivered outputs are
-recognised by their content. But when a run writes a file directly, outside its private copy, this
-cannot be distinguished from the user saving the file. Such a file is treated as an output once it
-has stopped more than `MAX_RESTARTS` rounds in a row.
+A model's outputs must not start a round, or the rounds would never end. Outputs that quorumlab has
+copied to the user's folder are recognised by their content. But when a run writes a file directly,
+outside its private copy of the project, this cannot be distinguished from the user saving the file.
+Such a file is treated as an output once changes to it have interrupted more than `MAX_RESTARTS`
+rounds in a row.
 """
 
 from __future__ import annotations
@@ -35,9 +36,9 @@ from quorumlab.sim_core.versions.version import Version
 FILE_KEYS = ("design.path", "uncertainty.table", "calibrate.data", "traffic.path", "topology.path")
 SOURCES = (".py", ".yaml")
 MAX_RESTARTS = 2
-"""The number of consecutive rounds that a file may stop before it is treated as an output.
+"""A file counts as an output once its changes have interrupted more rounds in a row than this.
 
-This applies only to files of which the runs have no private copy.
+This applies only to files that are not copied into the runs' private copies of the project.
 """
 
 
@@ -85,9 +86,10 @@ class Inputs:
         }
 
     def count_restart(self, saved: Sequence[Path]) -> None:
-        """Update, for each file, the count of consecutive rounds that it has stopped.
+        """Count, for each file, how many rounds in a row were interrupted by a change to that file.
 
-        `saved` has the files that stopped this round. It is empty if the round completed.
+        `saved` lists the files whose changes interrupted this round. It is empty if the round
+        completed.
         """
         copied = {
             v.root / name for v in self._versions for name, f in v.files.items() if f.is_copied
@@ -109,7 +111,7 @@ class Inputs:
 
 
 def _paths_used_by_runs(version: Version, used: UsedFiles) -> Iterator[Path]:
-    """Yield the paths where a saved file could change the results of some runs."""
+    """Yield the paths at which saving a file could change the results of some runs."""
     yield from (version.root / name for name in used.files_in(Contents(version)))
     yield from (absolute(name, version.start) for name in used.inputs)
     # The user may create a file at a path where a run looked for one and found none.

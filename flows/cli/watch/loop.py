@@ -52,11 +52,11 @@ STORES_EVENTS = "PREFECT_SERVER_SERVICES_EVENT_PERSISTER_ENABLED"
 
 
 class Saved(Interrupted):
-    """A file was saved, so the answer of this round would be out of date."""
+    """A file was saved, so the results of this round would be out of date."""
 
 
 class _Round(Terminal):
-    """Shows the progress of one round, and stops it if a file is saved before the answer."""
+    """Shows a round's progress. Stops the round if a file is saved before the answer is ready."""
 
     def __init__(
         self, console: Console, saves: Saves, inputs: Inputs, printed_notes: set[str]

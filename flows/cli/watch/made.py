@@ -1,4 +1,4 @@
-"""Track the experiments that `--watch` creates, and keep only the first and the last two."""
+"""Track the experiments that `--watch` creates, and keep only the first one and the last two."""
 
 from __future__ import annotations
 

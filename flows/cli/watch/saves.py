@@ -1,8 +1,9 @@
 """Detect the files saved since the start of a round, by polling sizes and timestamps.
 
-No library for file events is used. Which files a run reads is known only after the run. By then it
-is too late to receive their events, so sizes and timestamps would have to be compared anyway.
-Polling also works on network folders, and with editors that save by renaming.
+No file-watching library is used, because quorumlab learns which files a run reads only after the
+run. By then it is too late to be notified of earlier changes to those files, so sizes and
+timestamps would have to be compared anyway. Polling also works on network folders, and with editors
+that save by renaming.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from quorumlab.sim_core.versions.written import is_redirected_output
 POLL_SECONDS = 0.1
 """The minimum time between two checks."""
 COST = 0.05
-"""The fraction of the elapsed time that checks may take."""
+"""The largest fraction of the elapsed time that may be spent on checking for saved files."""
 Stamp = tuple[int, int, int]
 
 
