@@ -39,7 +39,7 @@ class NamedPlan:
 
     @property
     def plan(self) -> Plan:
-        """The first plan, plus the points and replicates that stored rounds have added."""
+        """The first round's plan, plus the points and replicates of any later stored rounds."""
         return self.first if self.use is None else self.use.plan
 
 

@@ -58,7 +58,7 @@ def plan_experiment(
 def renewed(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, Sequence[Point]]:
-    """Bring an experiment's model settings up to date, if an earlier release has stored them.
+    """If an earlier release stored the model's settings, convert them to their current form.
 
     Return the configuration and points unchanged if their settings are already current.
     """

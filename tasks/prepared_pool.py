@@ -7,9 +7,10 @@ it draws. In the driver, either would stall the scheduler and delay the answer. 
     DRAWING.start()                          # early: each helper calls `start_engine`
     png = DRAWING.call(as_png, svg)          # later: a free helper does the work
 
-Such a child process is a *helper*. Helpers are only started if they can be forked. A new
-interpreter would spend more time on imports than it saves, and a notebook keeps its imports for the
-next call anyway. Without a helper, `call` runs the function in the calling process.
+Such a child process is a *helper*. Helpers are only started if they can be forked. A helper that
+started as a new interpreter would spend more time on imports than it saves. In a notebook, the
+library also stays imported for the next call anyway. Without a helper, `call` runs the function in
+the calling process.
 """
 
 from __future__ import annotations

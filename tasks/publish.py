@@ -27,7 +27,10 @@ from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs, steps
 
 
 def publish_ahead(session: Session, outcome: Outcome, publisher: Messenger) -> None:
-    """Start writing the points to MLflow in the publisher, while this process writes the files."""
+    """Make the publisher process start sending the points to MLflow.
+
+    The calling process can write the result files in the meantime.
+    """
     if _is_ready_to_publish(outcome):
         steps_of = partial(_read_steps, session.workspace.folder)
         job = job_of(session, outcome, steps_of)
@@ -42,7 +45,7 @@ def publish(
     again: bool = False,
     publisher: Messenger | None = None,
 ) -> Outcome:
-    """Publish the results to MLflow, and return the outcome with its publication.
+    """Publish the results to MLflow, and return the outcome with the MLflow run IDs added.
 
     If MLflow is unavailable, this only warns, and the next command publishes the results. The
     generated files are recorded as up to date only after MLflow has received them.
@@ -82,7 +85,10 @@ def publish(
 
 
 def _exclude_store_from_versions(session: Session) -> None:
-    """Exclude an MLflow database inside the project from later versions of the model."""
+    """If MLflow's database is in the project folder, exclude it from later model versions.
+
+    A version is a snapshot of the project's code and data.
+    """
     address = session.config.tracking.uri or ""
     if address.startswith(SQLITE):
         note_own_files(

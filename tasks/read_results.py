@@ -88,7 +88,7 @@ def read_results(
 def read_plain_results(
     session: Session, report: ValidationReport | None, effort: SimulationEffort | None = None
 ) -> Outcome:
-    """Read the results like `read_results`, but give each run its metrics as a dictionary.
+    """Read the results like `read_results`, but store each run's metrics in a dictionary.
 
     This is for users' flows, which may pass the metrics to `json` or to pandas. quorumlab's flows
     store the metrics in columns, which take less memory.

@@ -46,7 +46,8 @@ def read_tables(
     """Read several files or folders, and return their cells as one table.
 
     Args:
-        sources: Files, folders that contain tables, or MLflow experiments as in `read_table`.
+        sources: Each source is a file, a folder of tables, or an MLflow experiment (see
+            `read_table`).
         keys: Columns that the user has named. They help to find the header.
         workspace: Workspace folder.
         sheet: Sheet of a workbook; by default the only one with numbers.

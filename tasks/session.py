@@ -94,7 +94,10 @@ class ProgressListener:
         """Called with a warning about a problem that does not stop the experiment."""
 
     def changed(self, found: Findings, session: Session) -> None:
-        """Called, before `compared`, with a comparison of the results before and after an edit."""
+        """Called with a comparison of the results before and after an edit.
+
+        This call precedes the call of `compared`.
+        """
 
     def compared(self, outcome: Outcome) -> None:
         """Called after validation and comparison, before drawing charts and publishing."""

@@ -13,9 +13,9 @@
 4. Each batch passes its results to the `LedgerWriter` (`execution.simulate_batch`).
 
 Batches are formed as workers become free, not all in advance, because their size depends on how
-long the runs turn out to take. Runs can also join the schedule late: a batch may return runs, a run
-may wait for a shared warm-up and its check, and another command may abandon runs that both
-experiments share.
+long the runs turn out to take. Runs can also join the schedule late, for three reasons. A batch may
+hand runs back. A run may have to wait until a shared warm-up has been simulated and checked. And
+another command may abandon runs that its experiment shares with this experiment.
 
 A round ends early if its first runs all fail with the same error (`execution.early_failure`).
 """
@@ -79,7 +79,7 @@ def simulate(
     orchestrator: Orchestrator | None = None,
     search: object = None,
 ) -> SimulationEffort:
-    """Execute those runs in a registered plan that have no result, and return the work done.
+    """Execute the runs of a registered plan that have no result, and return the effort spent.
 
     The study's method requests the runs in one or more rounds. If no run is missing, no executor
     starts.
@@ -337,7 +337,7 @@ class _Dispatcher:
     ) -> tuple[Batch, RunKind] | None:
         """Return the next batch and its kind, or None if no waiting run fits the free resources.
 
-        A warm-up check has priority, because other runs are waiting for it.
+        The check of a shared warm-up has priority, because other runs are waiting for its result.
         """
         witness = self._followers.witness()
         kinds = waiting.kinds() if witness is None else [self._needs.kind_of(witness.config)]
@@ -371,7 +371,7 @@ class _Dispatcher:
             self._orchestrator.show_activity(activity, len(context.errors))
 
     def effort(self) -> SimulationEffort:
-        """Return the work done in all rounds."""
+        """Return the simulation effort of all rounds."""
         return SimulationEffort(
             executions=self._executions,
             executor=self._executor.describe(),

@@ -1,13 +1,13 @@
-"""The stage `validate`: check the finished runs that are new or have changed since validation.
+"""The stage `validate`: check the finished runs that are new or changed since the last check.
 
 With `validation.mode=strict`, a run that fails a check is quarantined. The quarantine applies only
 to this experiment, because another experiment may share the run but have different expectations, a
 different horizon or a different mode.
 
 A broken hash chain is treated differently. It means that the stored rows are *damaged*: they differ
-from the rows that the run committed, whichever experiment reads them. Damage is therefore marked on
-the attempt itself, and no experiment includes or reuses the result until `quorumlab replay` has
-restored it.
+from the rows that the run committed. This affects every experiment that reads them. Damage is
+therefore marked on the attempt itself, and no experiment includes or reuses the result until
+`quorumlab replay` has restored it.
 
 `validation/__init__.py` describes the checks.
 """
@@ -70,7 +70,7 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
 def try_new_expectations(session: Session, existing: Experiment) -> None:
     """Raise an error if the user's new expectations cannot be evaluated.
 
-    Call this before the new expectations replace those of a finished experiment.
+    Call this before the new expectations replace a finished experiment's stored expectations.
 
     Raises:
         QuorumlabError: see `check_expectations`.
@@ -105,7 +105,7 @@ def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport
 def uses_great_expectations(config: ExperimentConfig) -> bool:
     """Return whether Great Expectations checks the ledger.
 
-    `orchestrator=none` skips that library, in order to start faster.
+    With `orchestrator=none`, quorumlab skips that library in order to start faster.
     """
     return config.validation.mode != "off" and config.orchestrator.kind != "none"
 

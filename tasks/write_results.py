@@ -107,16 +107,16 @@ def write_results(
 
 
 def _run_fingerprint(run: RunRecord) -> list[Any]:
-    """Return those values of a run that affect the result files.
+    """Return the fields of a run that affect the result files.
 
-    The steps are represented by the run's ledger head, which is a hash of them.
+    The steps are represented by the run's ledger head, which is a hash of all its steps.
     """
     rows = run.ledger_head, run.ledger_rows
     return [run.run_id, run.state, run.horizon, *rows, as_dict(run.metrics), run.error, run.attempt]
 
 
 def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
-    """Write the documents that belong to the findings."""
+    """Write the text and JSON files that the findings contain (`Findings.documents`)."""
     keep_first_optimisation(folder)
     for name, content in documents.items():
         if isinstance(content, str):
@@ -158,7 +158,10 @@ def _withdraw_earlier_result(session: Session) -> None:
 
 
 def _withdraw_outdated_findings(folder: Path, documents: Mapping[str, Any]) -> None:
-    """Remove the files of findings that no longer hold, along with plots, paper and report."""
+    """Remove the files of findings that are no longer valid.
+
+    If there are such files, also remove the plots, the `paper` folder and the report.
+    """
     withdrawn = [folder / name for name, content in documents.items() if content is None]
     if not any(path.exists() for path in withdrawn):
         return
@@ -339,7 +342,7 @@ class GeneratedFiles:
     """Newly generated files that `note` has not recorded yet."""
 
     def are_current(self) -> bool:
-        """Return whether the files exist, are unmodified, and have the same inputs."""
+        """Return whether the files exist, are unmodified, and were made from the current inputs."""
         try:
             record = json.loads((self.folder / RECORD).read_bytes())
             files = [self.folder / name for name in record["files"]]

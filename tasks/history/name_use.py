@@ -6,9 +6,9 @@ holding the experiment's lock, because another command may have changed the ledg
 
 For example, a user has run `experiment.name=rates` with 5 replicates. Repeating the command gives
 `SAME`, and asking for 10 replicates gives `EXTEND`. A different seed is a conflict, unless
-`experiment.keep_old` turns it into `START_OVER`. `growth` has the rules. A failed experiment is set
-aside even without that setting, because a modeller who fixes a mistake repeats the same command,
-often many times a day.
+`experiment.keep_old` turns it into `START_OVER`. The module `growth` defines these rules. If the
+stored experiment has failed, the command starts over even without `experiment.keep_old`, because a
+modeller who fixes a mistake repeats the same command, often many times a day.
 
 After a conflict, `prepare` in `flows/launch.py` offers to set `experiment.keep_old`, but only at a
 terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job, nobody would see the
@@ -68,13 +68,13 @@ class NameUse:
 def use_of_name(
     ledger: Ledger, plan: Plan, config: ExperimentConfig, *, may_start_over: bool = True
 ) -> NameUse:
-    """Decide how a command's first plan relates to the stored experiment of the same name.
+    """Decide how a command's plan relates to the stored experiment of the same name.
 
     This function writes nothing.
 
     Args:
         ledger: The workspace's ledger.
-        plan: The command's first plan.
+        plan: The plan of the command's first round.
         config: The command's configuration.
         may_start_over: If False, `Way.START_OVER` is never chosen.
 
@@ -104,7 +104,7 @@ def _experiment_to_continue(
 ) -> Experiment:
     """Return the stored experiment, or its state before an unfinished extension.
 
-    The earlier state is returned only if the plan matches it.
+    The earlier state is returned only if the plan matches that state.
     """
     if stored.key == plan.key or stored.state == State.FINISHED:
         return stored
@@ -117,8 +117,8 @@ def _experiment_to_continue(
 def _check_case_collision(ledger: Ledger, name: str) -> None:
     """Raise an error if the name differs from another only by case, and the disk ignores case.
 
-    The default file systems of macOS and Windows ignore case. On other file systems, such names
-    have always been allowed.
+    The default file systems of macOS and Windows ignore case. On case-sensitive file systems, such
+    names have always been allowed.
     """
     workspace = Workspace(ledger.workspace)
     if not (workspace.experiment(name).exists() or (workspace.folder / "LOGS").exists()):

@@ -82,7 +82,7 @@ class Night(BaseModel, frozen=True):
 
     @property
     def headline(self) -> str:
-        """A summary of the changes, the first result that got worse, and any undecided results."""
+        """A summary that names the changes, the first worsened result and any undecided results."""
         if self.reference is None:
             return "This is the study's first experiment. The next will be compared with it."
         if self.changes:

@@ -1,15 +1,17 @@
 """Use a scheduled study as a regression test. A *night* is one dated experiment of the study.
 
 Each experiment is compared with the last experiment that passed or was accepted, and the verdict is
-stored as a file in the experiment's folder. The verdict also lists the results that keep an older
-reference, following the rule in `sim_core/analysis/references.py`. The last good verdict therefore
-identifies every reference, and accepting an experiment makes it the reference for all its results.
-Verdicts written by earlier releases list no older references.
+stored as a file in the experiment's folder. A result's *reference* is the experiment with which
+that result is compared. Some results keep an older experiment as their reference (see the rule in
+`sim_core/analysis/references.py`), and the verdict lists those results. The last passed or accepted
+verdict therefore identifies every reference. If the user accepts an experiment, it becomes the
+reference for all its results. Verdicts written by earlier releases list no older references.
 
-The verdict also lists the chosen outcomes, which later experiments keep. Suppose that the reference
-has an outbreak, and an edit makes the outbreak so much worse that it no longer subsides within the
-run. Choosing the outcomes again would select only the last value, and the peak would lose its
-reference.
+The verdict also lists the outcomes that quorumlab chose, and later experiments compare the same
+outcomes. To see why, suppose that an epidemic model shows an outbreak in the reference experiment,
+and an edit makes the outbreak so much worse that it no longer subsides within the run. If quorumlab
+chose the outcomes again, it would select only the metric's last value, and the peak would no longer
+be compared.
 """
 
 from __future__ import annotations
@@ -58,7 +60,7 @@ def name_for_tonight(workspace: Workspace, ledger: Ledger, title: str, key: str)
     """Return the dated name for a scheduled experiment that starts now.
 
     If the same experiment was already started today and has no verdict yet, its name is reused.
-    Otherwise the name is one that no experiment has.
+    Otherwise an unused name is returned.
 
     Args:
         workspace: The workspace that holds the verdicts.
@@ -77,7 +79,7 @@ def name_for_tonight(workspace: Workspace, ledger: Ledger, title: str, key: str)
 def judge_night(
     workspace: Workspace, ledger: Ledger, study: str, config: ExperimentConfig
 ) -> Night:
-    """Compare a finished experiment with the references of its results, and store the verdict.
+    """Compare each result of a finished experiment with its reference, and store the verdict.
 
     Args:
         workspace: The workspace that holds the verdicts.
@@ -119,7 +121,7 @@ def _verdict_fields(
     after: Sequence[RunRecord],
     warnings: Sequence[str],
 ) -> dict[str, Any]:
-    """Return the `Night` fields for an experiment, given the study's earlier good verdicts."""
+    """Return an experiment's `Night` fields, given the earlier passed or accepted verdicts."""
     last = good[-1]
     name = str(config.experiment.name)
     question = Question.of(config)
@@ -179,9 +181,9 @@ def _verdict_fields(
 def _references(good: Sequence[Night]) -> tuple[list[Held], list[str]]:
     """Return the results that have an older reference, and notes about deleted references.
 
-    "Older" means older than the last good experiment. If a reference has been deleted, the oldest
-    experiment that was compared with it takes its place. This preserves as much of the history as
-    possible.
+    "Older" means older than the last experiment that passed or was accepted. If a reference has
+    been deleted, the new reference is the oldest experiment that was compared with the deleted one.
+    This preserves as much of the history as possible.
     """
     last = good[-1]
     if last.status == Status.ACCEPTED:
@@ -209,7 +211,10 @@ def _references(good: Sequence[Night]) -> tuple[list[Held], list[str]]:
 
 
 def _has_same_evidence(ledger: Ledger, last: Night, config: ExperimentConfig) -> bool:
-    """Return whether the question is unchanged since `last`, and no reference was extended."""
+    """Return whether the comparison options and the references are unchanged since `last`.
+
+    A reference changes if, for example, it is extended with more replicates.
+    """
     if Question.of(readable_config(find_experiment(ledger, last.name))) != Question.of(config):
         return False
     names = {last.name, *(result.night for result in last.held)}
@@ -219,7 +224,10 @@ def _has_same_evidence(ledger: Ledger, last: Night, config: ExperimentConfig) ->
 def _advice_for_undecided(
     ledger: Ledger, results: Sequence[str], n_needed: int | None, held: Sequence[Held]
 ) -> list[str]:
-    """Return advice for undecided results. Runs are paired, so both experiments need more runs."""
+    """Return advice for undecided results.
+
+    Runs are compared in pairs, so both the new experiment and its reference need more runs.
+    """
     wanted = set(results)
     nights = dict.fromkeys(
         result.night for result in held if f"{result.metric} of {result.point}" in wanted
@@ -292,7 +300,7 @@ def read_night(workspace: Workspace, name: str) -> Night | None:
 
 
 def publish_night(ledger: Ledger, night: Night) -> None:
-    """Add the verdict to the experiment's run in MLflow, if it has one.
+    """Add the verdict to the experiment's run in MLflow, if there is such a run.
 
     Raises:
         ServiceUnavailable: MLflow does not respond.

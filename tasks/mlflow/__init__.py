@@ -16,21 +16,23 @@ Publishing takes these steps. `tasks/publish.py` runs the final publication.
 2. While runs are simulated, the publisher shows their progress in *live* runs (`live`).
 3. After validation, the driver builds the content of each MLflow run (`content`, using `names`,
    `curves` and `descriptions`), and sends the contents to the publisher (`parcel`).
-4. The module `runs` compares the contents with the MLflow runs that this workspace (`owner`)
-   already has in the group (`groups`). It completes live runs (`completion`) and creates the
-   missing runs (`creation`). When it replaces a run, it preserves anything that users added to that
-   run (`additions`).
-5. If the command is killed, a file lets the next command end its live runs (`reminders`).
+4. The module `runs` compares the contents with the MLflow runs that this workspace has already
+   published in the group (see `owner` and `groups`). It completes live runs (`completion`) and
+   creates the missing runs (`creation`). When it replaces a run, it preserves anything that users
+   added to that run (`additions`).
+5. If the command is killed, it leaves a file behind. The next command uses that file to end the
+   killed command's live runs (`reminders`).
 
 `client` connects to MLflow. `database` and `connections` manage the workspace's `mlflow.db`, and
 `direct` writes the runs of large sweeps straight into that file.
 
-For example, a sweep of 3 points with 20 replicates gives 4 MLflow runs. With a fourth point, the
-first three keep their MLflow runs, one run is added, and the whole is replaced.
+For example, a sweep of 3 points with 20 replicates gives 4 MLflow runs. If the user adds a fourth
+point, the first three keep their MLflow runs, one run is added, and the parent run (the whole) is
+replaced.
 
 The publisher is a process rather than a thread, because importing MLflow or Prefect in a background
-thread can deadlock. If the publisher cannot be forked and the experiment is short and has few
-points, no publisher is started, and the driver publishes the results.
+thread can deadlock. A short experiment with few points gets a publisher only if that process can be
+forked. Otherwise the driver publishes the results.
 
 Live runs are updated in place with their results, so that links to them keep working. This happens
 only after validation: the runs of different points are interleaved, so nearly all points finish at

@@ -1,9 +1,9 @@
 """Find the data that users added to one of our MLflow runs, and copy it to the replacement run.
 
 Users can add tags, notes and files in MLflow, which does not record who wrote them. Each run
-therefore has hidden tags, the *record*, with a short hash of every tag, description line,
-parameter, metric and file that quorumlab wrote to the run. Anything not in the record was added by
-a user.
+therefore has hidden tags, which together form its *record*. The record holds a short hash of every
+tag, description line, parameter, metric and file that quorumlab wrote to the run. Anything not in
+the record was added by a user.
 
 For example, a user tags a point `reviewed=yes`, and then adds replicates. That tag is not in the
 old run's record, so `copy_additions` sets it on the new run before the old one is deleted.
@@ -128,7 +128,8 @@ def additions_to(
 def _is_result(run: Run, key: str) -> bool:
     """Return whether a metric may be the `Result/` metric that was logged while the run was live.
 
-    The record of a live run lists no metrics, so the record cannot show this.
+    The run's record (see the module docstring) cannot answer this, because the record of a live run
+    lists no metrics.
     """
     return SHOWN_BY in run.data.tags and key.startswith(RESULT)
 
@@ -185,7 +186,7 @@ def _guess_record(
     successor: str | None,
     settings: Collection[str],
 ) -> dict[str, str]:
-    """Guess the record of a run from quorumlab 0.1, which wrote no record.
+    """Guess which data quorumlab 0.1 wrote to a run. That release kept no record of its writes.
 
     Anything of uncertain origin is attributed to the user.
     """

@@ -164,10 +164,11 @@ def _cause(error: Exception) -> str:
 
 
 def _http_status(error: Exception) -> int | None:
-    """Return the status of the response for which MLflow has raised an exception, if there is one.
+    """Return the HTTP status that made MLflow raise an exception, or None if there is none.
 
-    If the response's body is a JSON object, as from many gateways, the exception has only that body.
-    The response is then still a local variable of the function that raised the exception.
+    Many gateways respond with a JSON object, and MLflow's exception then contains only that object,
+    without the status. The response is therefore read from the local variables of the function that
+    raised the exception.
     """
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
     response = frames[-1].f_locals.get("response") if frames else None

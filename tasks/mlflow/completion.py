@@ -63,7 +63,7 @@ class LiveRuns:
     """The live MLflow runs of an experiment."""
 
     def __init__(self, runs: Iterable[Run] = ()) -> None:
-        """Group the live runs by subject.
+        """Group the live runs by subject: the point or experiment that a run represents.
 
         A subject has several live runs if its parameters changed between commands.
         """
@@ -108,8 +108,8 @@ class LiveRuns:
 def _opens_on_result(run: Run, content: Content) -> bool:
     """Return whether MLflow's comparison page would open on the run's `Result/` metric, if any.
 
-    The page would open on a progress count instead if the count was logged first, before any
-    finished run had revealed the metric names.
+    The page opens on the metric that was logged first. That metric is a progress count if the count
+    was logged before any run had finished, when the metric names were still unknown.
     """
     wanted, first = (next(iter(metrics), "") for metrics in (content.metrics, run.data.metrics))
     return not wanted.startswith(RESULT) or first in ("", wanted)
@@ -118,7 +118,7 @@ def _opens_on_result(run: Run, content: Content) -> bool:
 def _is_shown_live(key: str, run: Run | None) -> bool:
     """Return whether `key` is a `Result/` metric that the live run already has.
 
-    `_last_values` ends the curve of such a metric at the final value.
+    For such a metric, `_last_values` appends the final value to the existing curve.
     """
     return run is not None and key.startswith(RESULT) and key in run.data.metrics
 

@@ -1,8 +1,8 @@
 """Keep the connections to MLflow's SQLite file open during a publication, and then close them.
 
 MLflow uses seven connections for each run, and opening a connection takes longer than executing its
-statements. But a connection that outlived the publication could keep writing to a file that the
-user has since deleted.
+statements. The connections must still be closed after the publication, because an open connection
+could keep writing to a file that the user has since deleted.
 """
 
 from __future__ import annotations

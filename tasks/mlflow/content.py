@@ -3,7 +3,7 @@
 A `Content` describes one MLflow run. Nothing in this module calls MLflow. `Content.subject`
 identifies the thing that the run represents, such as a particular point, and `Content.digest` is a
 hash of the data that the run shows. `runs` uses these two values to decide whether a published run
-is up to date, and which run replaces it otherwise.
+is up to date, and if not, which run replaces it.
 """
 
 from __future__ import annotations
@@ -148,7 +148,7 @@ def contents_of(
     *,
     replicates: bool,
 ) -> list[Content]:
-    """Return the contents of an experiment's MLflow runs: points, replicates, then the whole.
+    """Return the contents of the MLflow runs: points, replicates, then the experiment itself.
 
     Only points in which a run has ended are included.
 
@@ -353,7 +353,7 @@ def _common_items(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
 
 
 def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, Any]], Source]:
-    """Return a function that maps a point's settings to its source.
+    """Return a function that maps a point's settings to the `Source` of its model's code.
 
     The function caches its results, because most points have the same source.
     """

@@ -1,4 +1,4 @@
-"""Create runs in MLflow, with three writes each."""
+"""Create runs in MLflow, using three write requests for each run."""
 
 from __future__ import annotations
 
@@ -69,7 +69,10 @@ def create_run(client: MlflowClient, new: NewRun, upload: Callable[[RunInfo], bo
 
 
 def end_run(client: MlflowClient, run: Run) -> None:
-    """Set a run's status to KILLED if it is still RUNNING. Use only when nothing writes to it."""
+    """Set a run's status to KILLED if it is still RUNNING.
+
+    Call this only if no process is still writing to the run.
+    """
     if run.info.status == "RUNNING":
         client.set_terminated(run.info.run_id, "KILLED", None)
 

@@ -36,7 +36,7 @@ Value = tuple[str, float, int, int]
 
 
 class Thinned(NamedTuple):
-    """Downsampled curves, with the last step first."""
+    """Downsampled curves, in descending order of step."""
 
     keys: Sequence[str]
     steps: NDArray[np.intp]
@@ -101,7 +101,7 @@ def _with_bounds(curves: Mapping[str, Curve]) -> Thinned:
 
 
 def system_metrics(folder: Path) -> list[Value]:
-    """Return the stored resource samples of an experiment's machine and processes as metrics."""
+    """Return the sampled resource usage of an experiment's machine and processes, as metrics."""
     samples = read_resources(folder)
     if samples.empty:
         return []

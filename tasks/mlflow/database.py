@@ -1,4 +1,4 @@
-"""Create and upgrade a workspace's MLflow database, and update its paths after a move."""
+"""Create and upgrade a workspace's MLflow database, and update its paths if the workspace moves."""
 
 from __future__ import annotations
 
@@ -123,7 +123,7 @@ def _upgrade(path: Path) -> None:
 
 
 def _follow_move(path: Path) -> None:
-    """Update the artifact locations to this workspace, if it was moved or copied."""
+    """If the workspace was moved or copied, point the artifact locations at its new folder."""
     files = path.with_name(FILES)
     query = "SELECT name, artifact_location FROM experiments WHERE artifact_location LIKE 'file:%'"
     with closing(sqlite3.connect(path)) as database, database:

@@ -7,15 +7,16 @@ simulation. Raw SQL writes the same rows in 2 ms per point.
 MLflow has no public API for bulk writes, so `DirectClient` overrides three methods. It only repeats
 operations that MLflow has just performed, and delegates everything else to MLflow:
 
-- MLflow creates the first run of a group, and its row is the template for later runs.
+- MLflow creates the first run of each MLflow experiment, and that run's row is the template for
+  later runs.
 - A metric, parameter or tag is written directly only after MLflow has accepted its name once.
 - MLflow handles long strings, infinite values, changed parameters and inactive runs.
 - If the columns of the five tables differ from `COLUMNS`, as they may after an upgrade, MLflow
   handles everything.
 
 For example, MLflow writes the first of 1,000 points, and this module writes the other 999. A test
-compares the rows that the two methods produce. Import this module lazily, because it imports
-MLflow.
+compares the rows that this module writes with the rows that MLflow writes. Import this module
+lazily, because it imports MLflow.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Locate an experiment in MLflow. We use the term *group* for an MLflow experiment.
 
-Runs of the built-in model without a study are in the group `experiment`. This name must not change,
-because users' scripts search by it.
+If the built-in model is run without a study, its runs are in the group named `experiment`. This
+name must not change, because users' scripts search by it.
 """
 
 from __future__ import annotations
@@ -111,10 +111,11 @@ def _resolve_group_name(client: MlflowClient, tracking: TrackingConfig, owner: O
 def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None = None) -> str:
     """Return the name of an experiment's group.
 
-    This is the group in which an earlier release published the experiment, if any. Otherwise the
-    group is named after the study or the model.
+    A group is an MLflow experiment. If an earlier release has published our experiment, the same
+    group is used again. Otherwise the group is named after the study or the model.
 
-    If `owner` is given, a run is ignored if another workspace published it under the same name.
+    If `owner` is given, runs that another workspace published under the same experiment name are
+    ignored.
     """
     title, *legacy_names = group_names(experiment)
     for legacy_name in legacy_names:
@@ -146,7 +147,7 @@ def follow_renames(
     owner: Owner | None = None,
     groups: Sequence[str] = (),
 ) -> None:
-    """Rename the MLflow runs of experiments that were set aside under a dated name.
+    """Rename the MLflow runs of experiments that got a dated name when a command started over.
 
     Args:
         client: The MLflow client.
@@ -188,7 +189,9 @@ def comparison_page(group: str, runs: Sequence[str]) -> str:
 
 
 def runs_filter(name: str, mark: str | None) -> str:
-    """Return an MLflow filter for an experiment's runs, limited to a workspace's mark if given.
+    """Return an MLflow filter for an experiment's runs.
+
+    If `mark` is given, the filter matches only the runs of the workspace that this mark identifies.
 
     >>> runs_filter("a", "0f")
     "tags.`quorumlab.experiment` = 'a' AND tags.`quorumlab.workspace` = '0f'"

@@ -41,8 +41,8 @@ class Update(BaseModel, frozen=True):
 class Messenger(ChildProcess):
     """A handle to a `publisher` process.
 
-    The process shares the lock on a reminder file. After `hang_up`, it ends the MLflow runs that
-    the reminder refers to.
+    The process and the driver share the lock on a reminder file (see `reminders`). After `hang_up`
+    is called, the process ends the MLflow runs that the file refers to.
     """
 
     def __init__(self, reminder: BinaryIO) -> None:
@@ -73,10 +73,10 @@ class Messenger(ChildProcess):
         return self._job_sender is not None
 
     def send(self, update: Update) -> str:
-        """Send an update and wait for it. Return an error message, or an empty string on success.
+        """Send an update, and wait for the reply: an error message, or an empty string on success.
 
         Raises:
-            ChildProcessError: the process has ended, or this command has hung up.
+            ChildProcessError: the process has ended, or `hang_up` has been called.
         """
         with self._connection_lock, self._raising_if_exited():
             if self.is_publishing:

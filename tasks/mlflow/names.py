@@ -4,24 +4,26 @@
 - The parallel coordinates plot uses the parameters that differ, and the first metric that all runs
   have.
 
-The page opens on the parallel coordinates plot, where settings that are equal for all points do no
-harm. All settings of a point are therefore logged as parameters, including unset values and hashes,
+The page opens on the parallel coordinates plot, which omits settings that are equal for all points.
+All settings of a point are therefore logged as parameters, including unset values and hashes,
 because scripts read `params.code` or `params.collect.file`. The drawback is that the scatter plot
 starts with one of these settings. Hashes and quorumlab's internal settings are also logged as tags,
 such as `quorumlab.code`, which scripts read as well.
 
-No metric can be omitted either, because scripts search for `cpu_seconds` and `live/finished`.
-Outcomes are therefore logged with names like `Outcome/ill.max`, which sort before those metrics.
-`Result/ill` is a copy of the first metric's last value. It sorts directly after the outcomes, so it
-is plotted by default for models without outcomes, such as the built-in model.
+All metrics are logged too, because scripts search for `cpu_seconds` and `live/finished`. To make
+the plots show an outcome instead, outcomes are logged with names like `Outcome/ill.max`, which sort
+before those metrics. `Result/ill` is a copy of the first metric's last value. It sorts directly
+after the outcomes, so it is plotted by default for models without outcomes, such as the built-in
+model.
 
 MLflow includes a parent run when it compares the children, so the experiment's run needs these
-metrics too. Its outcomes are NaN, which the plots omit. With a numeric value, the parent would be
-drawn as an extra point at the highest value of each swept parameter. The parent's `Result/ill` is
-the mean over its points, as in earlier releases.
+metrics too. That parent run's outcomes are NaN, which the plots omit. If they were numbers, the
+parent would be drawn as an extra point at the highest value of each swept parameter. The parent's
+`Result/ill` is the mean over its points, as in earlier releases.
 
-Parameters are not copied in this way, because the parallel coordinates plot would show both the
-original and the copy. Their names must not change, because users' scripts search by them.
+Parameters are not copied under a name that sorts first, because the parallel coordinates plot would
+show both the original and the copy. Parameters cannot be renamed either, because users' scripts
+search by them.
 """
 
 from __future__ import annotations
@@ -112,7 +114,10 @@ def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> di
 
 
 def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:
-    """Return the first metric that is not also a parameter of `run`, or else the first metric."""
+    """Return the first metric whose name is not also the name of a parameter of `run`.
+
+    If there is no such metric, return the first metric.
+    """
     parameters = run.config.get("parameters", {})
     return min(metrics, key=lambda name: name in parameters, default=None)
 
@@ -120,7 +125,7 @@ def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:
 def outcome_keys(names: Iterable[str]) -> dict[str, str]:
     """Return the MLflow key of each outcome.
 
-    Keys cannot contain brackets, so a function name becomes a suffix of its metric.
+    Keys cannot contain brackets, so the function's name is appended to the metric's name.
 
     >>> list(outcome_keys(["peak", "max(ill)", "argmax(ill)", "mean(stock[50:])"]).values())
     ['Outcome/peak', 'Outcome/ill.max', 'Outcome/ill.step_of_max', 'Outcome/stock.mean']

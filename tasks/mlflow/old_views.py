@@ -28,7 +28,7 @@ def delete_view(client: MlflowClient, group: str, owner: Owner, *, is_name_share
         group: The ID of the MLflow experiment.
         owner: The experiment whose view is deleted.
         is_name_shared: Whether another workspace has runs under the same experiment name. If so, a
-            view without a workspace mark is kept.
+            view that does not identify its workspace is kept.
     """
     name = owner.experiment.name
     tags = client.get_experiment(group).tags

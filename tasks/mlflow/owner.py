@@ -1,9 +1,9 @@
 """Identify this workspace's MLflow runs. Other workspaces may use the same server and names.
 
-A publication replaces and deletes runs, so it must never mistake a colleague's experiment `tills`
-for ours. Each run therefore has a *mark*: a tag with the identity of its workspace
-(`system/folders/workspace_identity.py`). A copy of a workspace has a different identity. It owns
-the runs in its copy of `mlflow.db`, but none of the original's runs on a shared server.
+A publication replaces and deletes runs, so it must never mistake a colleague's experiment for our
+experiment of the same name. Each run therefore has a *mark*: a tag with the identity of its
+workspace (`system/folders/workspace_identity.py`). A copy of a workspace has a different identity.
+The copy owns the runs in its `mlflow.db`, but none of the original's runs on a shared server.
 
 Releases up to 0.2.0 wrote no mark. A run from such a release gets a mark if the ledger shows that
 the run is ours. Otherwise the run is left unchanged, because a duplicate does less harm than
@@ -83,7 +83,8 @@ class Owner:
     def runs(self, client: MlflowClient, group: str) -> list[Run]:
         """Return this experiment's runs in a group.
 
-        Copies that were published under another MLflow run of a calling program are excluded.
+        A calling program can publish the experiment under several of its MLflow runs. Only the copy
+        that belongs to `callers_run` is returned.
         """
         runs = self.select(search_runs(client, group, EXPERIMENT, self.experiment.name))
         return [run for run in runs if run.data.tags.get(CALLER, "") == self.callers_run]
@@ -109,7 +110,10 @@ class Owner:
         return [run for run in runs if run.info.run_id in owned_ids]
 
     def claim(self, client: MlflowClient, runs: Sequence[Run]) -> None:
-        """Mark the runs as ours, before a publication replaces the ledger entries for them."""
+        """Tag the runs as belonging to this workspace.
+
+        Call this before a publication replaces the runs' IDs in the ledger.
+        """
         unmarked = [run for run in runs if run.data.tags.get(MARK) != self.mark]
         # The runs that the ledger records are marked last. If the command is killed halfway, they
         # are needed to identify the other runs.

@@ -2,8 +2,8 @@
 
 While it serializes a value, pickle keeps a memo of every object that it has seen. For an
 experiment's records, the memo takes more memory than the records do. The records are therefore
-pickled a thousand at a time, and the rest of the job refers to them by index. Unpickling yields the
-job itself:
+pickled a thousand at a time, and the rest of the job refers to them by index. Unpickling a `Parcel`
+yields the original job:
 
     pickle.loads(pickle.dumps(Parcel(job, records))) == job
 """
@@ -23,7 +23,7 @@ from quorumlab.sim_core.ledger.run_queries import parts_of
 
 @dataclass(frozen=True)
 class Parcel:
-    """A wrapper that pickles a value with many records using little memory."""
+    """A wrapper that reduces the memory needed to pickle a value that contains many records."""
 
     content: object
     records: Sequence[RunRecord]

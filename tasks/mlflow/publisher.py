@@ -75,7 +75,7 @@ def _serve(driver: Connection, ledger: Ledger, reminder: Path) -> None:
 
 
 def _publish(job: Job, driver: Connection, ledger: Ledger, file: Path) -> Published:
-    """Publish the points now, and the experiment when the driver has written its files."""
+    """Publish the points now, and the parent run once the driver has written the result files."""
     hung_up = select.poll()
     hung_up.register(driver, select.POLLHUP)
 

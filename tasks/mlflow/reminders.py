@@ -1,4 +1,4 @@
-"""Files that record where MLflow has RUNNING runs, so that the runs can be ended after a kill.
+"""Record where a command's MLflow runs are, so that they can be ended if the command is killed.
 
 Otherwise MLflow would show the live runs of a killed command as RUNNING forever. While a command
 shows or publishes an experiment, it keeps a *reminder* file in the workspace, such as
@@ -84,7 +84,10 @@ class Reminder(BaseModel, frozen=True):
             os.fsync(opened.fileno())
 
     def belongs_to(self, workspace: Path) -> bool:
-        """Return whether the runs belong to `workspace`, not to a workspace it was copied from."""
+        """Return whether the runs belong to `workspace`.
+
+        If `workspace` is a copy, runs of the original workspace do not belong to it.
+        """
         return self._is_local or self.identity == provide_identity(workspace).id
 
     def same_tracking(self, workspace: Path) -> TrackingConfig:

@@ -5,18 +5,18 @@ transactions. Each run is therefore tagged with a hash of its content, and a pub
 hashes:
 
 1. It finds the runs that this workspace has published for the experiment (`owner`).
-2. A complete run with the expected hash is kept. Any other content is written to its live run, or
-   to a new run. The final status is set last. If the process is killed while it writes a run, that
-   run is therefore never mistaken for a complete run.
+2. A complete run with the expected hash is kept. If there is no such run, the content is written to
+   the matching live run, or to a new run. The final status is set last. If the process is killed
+   while it writes a run, that run is therefore never mistaken for a complete run.
 3. The parent run holds the experiment's files, which the driver writes while the points are being
    published. The parent therefore starts as a live run without results, and is completed after the
    points.
-4. Users' additions are copied from outdated runs to their successors (`additions`), and the
-   outdated runs are deleted. If something cannot be copied, the old run is kept and marked as
-   superseded.
+4. The tags, notes and files that users have added are copied from outdated runs to the runs that
+   replace them (`additions`), and the outdated runs are deleted. If something cannot be copied, the
+   old run is kept and marked as superseded.
 
 Nothing is deleted before its successor is complete, so if a publication is killed, the next
-publication finishes its work.
+publication finishes the remaining work.
 
 For example, going from 20 to 40 replicates changes the hash of every point. Each point gets a new
 MLflow run, and any tag that the user set on the old run is copied to the new run. A further
@@ -233,7 +233,8 @@ def publish_experiment(
 def _with_link(note: str, group: str, points: Sequence[str]) -> str:
     """Return the description, preceded by a link to the page that compares the points.
 
-    Selecting the parent run in MLflow's table instead would include the parent in the comparison.
+    Without the link, users would select the parent run in MLflow's table, and the comparison would
+    then include the parent.
     """
     if len(points) < 2:
         return note
@@ -344,8 +345,9 @@ def _upload(target: Target, run: RunInfo, texts: Mapping[str, str], folder: Path
 def _paths_to_upload(folder: Path) -> list[Path]:
     """Return the paths to upload from an experiment's folder.
 
-    This is the whole folder, unless it has subfolders with the large run tables, the Data Docs or
-    unfinished files. In that case, it is all other entries of the folder.
+    The subfolders that hold the large run tables, the Data Docs or unfinished files are not
+    uploaded. If any of them exists, return the folder's other entries. Otherwise return the folder
+    itself.
     """
     # Hidden entries are still being written, or were never completed.
     large = [folder / TABLES, folder / DATA_DOCS, *folder.glob(f"{HIDDEN}-*")]
@@ -363,7 +365,7 @@ def _successors(
     """Yield each outdated run with the ID of the run that replaces it, or None.
 
     `labels` maps the MLflow run IDs in the ledger to point labels. It is needed for runs from
-    quorumlab 0.1, which have no subject.
+    quorumlab 0.1, which have no tag that identifies their point.
     """
     ids_by_name = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
     current = set(ids.values())
@@ -375,7 +377,9 @@ def _successors(
 
 
 def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:
-    """Copy users' additions to the successor and delete the old run, or else mark it superseded.
+    """Copy users' additions to the successor, and delete the old run.
+
+    If the additions cannot be copied, the old run is kept and marked as superseded.
 
     A run that the user has no permission to delete is also marked as superseded. Otherwise its
     point would appear twice.
@@ -412,7 +416,8 @@ def delete_published(
 ) -> int:
     """Delete an experiment's MLflow runs.
 
-    Runs with the same experiment name but a different owner are kept. Return their number.
+    Runs with the same experiment name but a different owner are kept. Return the number of runs
+    that were kept.
 
     Args:
         tracking: The tracking settings.

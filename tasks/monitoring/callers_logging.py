@@ -3,7 +3,7 @@
 The log file needs the logger `quorumlab` at level `INFO`. But once a record has passed its logger's
 level, `logging` passes it to the handlers of all ancestor loggers, regardless of those loggers'
 levels. A program that has called `basicConfig(level=WARNING)`, or that runs in a Prefect flow,
-would print every line of the file.
+would print every line of the log file.
 
 While a log file is open, the logger therefore stops propagating, and a `Relay` reproduces the
 logger's original configuration. The program receives the same records as it would without a log
@@ -53,7 +53,7 @@ class Relay(logging.Handler):
         return self.usual.getEffectiveLevel()
 
     def adjust(self) -> None:
-        """Set the logger to the lowest level that a file or the program needs.
+        """Set the logger to the lowest level that a log file or the calling program needs.
 
         If no file is open, restore the logger's original configuration.
         """

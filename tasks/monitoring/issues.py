@@ -103,7 +103,7 @@ def find_issues(figures: Mapping[str, float], limits: AlertsConfig) -> list[Issu
 
 
 class Changes:
-    """Compares counters with those of the previous check."""
+    """Compares counters with their values at the previous check."""
 
     def __init__(self) -> None:
         self._operations: Mapping[str, OperationFigures] = {}

@@ -42,7 +42,7 @@ _CONTEXT: ContextVar[Mapping[str, Any]] = ContextVar("log_context", default=Mapp
 
 @contextmanager
 def about_run(spec: RunSpec, step: int | None = None) -> Iterator[None]:
-    """Attach a run, and optionally a step, to all records that this thread logs in the block."""
+    """Label all records that this thread logs in the block with a run, and optionally a step."""
     fields = {"run": spec.run_key[:12], "point": spec.point, "replicate": spec.replicate}
     token = _CONTEXT.set(fields | {"step": step})
     try:
@@ -86,7 +86,7 @@ class LogTarget(Frozen):
 
 
 class LogFile(RotatingFileHandler, WatchedFileHandler):
-    """A log file shared by several processes. Each reopens it after a rotation."""
+    """A log file shared by several processes. Each process reopens the file after a rotation."""
 
     dev = ino = -1
 
@@ -143,8 +143,8 @@ def make_formatter(kind: str) -> logging.Formatter:
 def open_log(target: LogTarget | None, *, is_worker: bool = False) -> Iterator[None]:
     """Write all `quorumlab.*` records to the log file for the duration of the block.
 
-    An unwritable file does not stop the experiment. Only the driver rotates the file. Workers on
-    a machine without the folder log to stderr.
+    An unwritable file does not stop the experiment. Only the driver rotates the file. If the log
+    folder does not exist on a worker's machine, that worker logs to stderr.
     """
     if target is None or (is_worker and not target.folder.is_dir()):
         yield

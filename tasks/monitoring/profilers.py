@@ -1,7 +1,7 @@
 """Profile runs for time (pyinstrument), memory (memray), or memory growth (tracemalloc).
 
-Reports are sent with the segments as attachments, because a run may execute on another machine.
-Profiling does not change a run's results.
+A run may execute on another machine, so the worker sends each report to the driver as an
+attachment, along with the run's steps. Profiling does not change a run's results.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ OWN = [
 
 
 def with_profiler(spec: RunSpec, kind: ProfileKind) -> RunSpec:
-    """Return the run with a profiler enabled and ten times the time limit.
+    """Return a copy of the run with a profiler enabled, and with a time limit ten times as long.
 
     Raises:
         ConfigurationError: the profiler is not installed.
@@ -62,7 +62,7 @@ def simulate_with_profilers(
     clock: Callable[[], float] = time.monotonic,
     watch: Watch | None = None,
 ) -> Generator[Item]:
-    """Yield the segments of jobs, and the profiler reports of the jobs that request them.
+    """Yield each job's segments (chunks of steps), and its profiler reports if it requests any.
 
     Args:
         jobs: The runs to simulate.
@@ -107,7 +107,7 @@ def profile_memory(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
 
 
 def profile_growth(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
-    """Yield the items of a run, and a report of memory growth during its second half."""
+    """Yield the items of a run, and a report of memory growth during the run's second half."""
     steps = spec.config.simulation.steps
     tracemalloc.start()
     try:

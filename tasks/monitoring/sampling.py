@@ -115,7 +115,7 @@ class ResourceUsage:
         }
 
     def _exited_descendants(self, living: Iterable[psutil.Process]) -> Iterator[psutil.Process]:
-        """Yield the processes that exited since the last sample and have a living ancestor."""
+        """Yield the processes that exited since the last sample and have a running ancestor."""
         pids = {process.pid for process in living}
         for process in self._spent:
             pid = process.pid
@@ -201,7 +201,8 @@ def resource_samples(
 ) -> Iterator[None]:
     """Take samples in a thread during the block, and once more at its end.
 
-    `keep` receives each sample, and `more` supplies extra values.
+    The callback `keep` receives each sample. The callback `more` returns extra values to add to a
+    sample.
     """
     usage = ResourceUsage()
     began = 0
@@ -238,7 +239,7 @@ def resource_samples(
 
 
 def append_entry(folder: Path, entry: Mapping[str, Any]) -> None:
-    """Append a sample or an issue to the history. A failure is only logged."""
+    """Append a sample or an issue to `resources.jsonl`. A failure is only logged."""
     try:
         with (folder / FILE).open("a", encoding="utf-8") as file:
             file.write(json.dumps(entry, separators=(",", ":")) + "\n")
@@ -247,7 +248,7 @@ def append_entry(folder: Path, entry: Mapping[str, Any]) -> None:
 
 
 def read_resources(folder: Path) -> pd.DataFrame:
-    """Return the samples from all commands on an experiment, oldest first. May be empty.
+    """Return the samples, if any, from all commands that ran an experiment, oldest first.
 
     The columns are `time` (UTC), `seconds` since the command began, and the measured values.
     """
@@ -272,7 +273,7 @@ def read_issues(folder: Path) -> list[tuple[float, Issue]]:
 
 
 def _entries(folder: Path) -> Iterator[dict[str, Any]]:
-    """Yield the entries of the history, skipping truncated lines."""
+    """Yield the entries of `resources.jsonl`, skipping truncated lines."""
     path = folder / FILE
     for line in path.read_text("utf-8").splitlines() if path.exists() else ():
         with suppress(ValueError):

@@ -43,7 +43,10 @@ CHECK_SAMPLES = 30
 
 
 class Telemetry:
-    """All measurements of one experiment. Not a dataclass: Prefect would copy its fields."""
+    """All measurements of one experiment.
+
+    This is not a dataclass, because Prefect would copy the fields of a dataclass.
+    """
 
     def __init__(
         self,
@@ -201,7 +204,7 @@ class Telemetry:
             yield context
 
     def segment(self, batch: Any, segment: Segment, spec: RunSpec) -> None:
-        """Count a segment that has arrived from a worker."""
+        """Count a segment (a chunk of a run's steps) that has arrived from a worker."""
         n_steps = segment.next_step - segment.first_step
         seconds = segment.resources.wall_seconds
         with self._lock:

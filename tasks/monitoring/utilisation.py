@@ -40,7 +40,10 @@ class WorkerId:
 
 @dataclass(frozen=True)
 class BatchExecution:
-    """A batch's execution on a worker, from its first step to its last or to the worker's death."""
+    """The execution of a batch on a worker.
+
+    It begins with the batch's first step, and ends with the last step or when the worker dies.
+    """
 
     batch: int
     runs: int
@@ -92,7 +95,10 @@ class Occupancy:
 
     @contextmanager
     def batch(self, index: int, runs: int) -> Iterator[Callable[[WorkerId], None]]:
-        """Record a batch during the block. Call the yielded function when a worker starts it."""
+        """Record a batch during the block.
+
+        Call the yielded function when a worker starts the batch.
+        """
         begun: list[tuple[WorkerId, float]] = []
         entered = self._clock()
 
@@ -110,8 +116,8 @@ class Occupancy:
     def stays(self) -> list[BatchExecution]:
         """Return the finished executions, ordered by start time.
 
-        An execution is cut off when its worker starts the next batch, even though its last rows may
-        not have reached the ledger yet.
+        An execution counts as ended once its worker starts the next batch, even though the last
+        rows of the earlier batch may not have reached the ledger yet.
         """
         executions = sorted(
             self._executions, key=lambda execution: (execution.began, execution.batch)

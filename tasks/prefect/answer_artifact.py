@@ -4,8 +4,8 @@ Prefect lists a flow run's artifacts in the order of their random IDs, and click
 has a key opens the history of that key across all flow runs. The answer therefore has no key, and
 is the only artifact listed.
 
-Programs look up artifacts by key, as in `Artifact.get("verdicts")`. Those artifacts have Prefect's
-type `result`, which the UI does not list.
+Programs look up artifacts by key, as in `Artifact.get("verdicts")`. The artifacts that have a key
+therefore use Prefect's type `result`, which the UI does not list.
 """
 
 from __future__ import annotations
@@ -48,7 +48,9 @@ def show_answer(text: str, description: str) -> None:
 
 
 def show_above_answer(text: str, description: str) -> None:
-    """Show a verdict above the experiment's answer, if any, replacing any earlier verdict.
+    """Show a verdict, in place of any earlier verdict.
+
+    If the page shows the experiment's answer, the verdict appears above the answer.
 
     Raises:
         httpx.HTTPError: the server does not respond.

@@ -119,8 +119,8 @@ class ProgressArtifact:
 def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | None = None) -> None:
     """Show the answer as an artifact, and in the log, which is the flow run's first tab.
 
-    The artifact also contains the tables and `links`, which maps titles to URLs. A script can also
-    fetch each part of the answer from Prefect by its artifact key.
+    The artifact also contains the tables and the links. `links` maps each link's title to its URL.
+    A script can also fetch each part of the answer from Prefect by its artifact key.
 
     Raises:
         httpx.HTTPError: the server does not respond.

@@ -74,7 +74,9 @@ def mark_flow_run(workspace: Path, experiment: str | None = None) -> None:
 
 
 def mark_experiment_done() -> None:
-    """Record that the ledger no longer determines the state of the current flow run.
+    """Record that the current flow run has finished its experiment.
+
+    From then on, the ledger no longer determines the state of the flow run.
 
     Raises:
         httpx.HTTPError: the server does not respond.
@@ -83,7 +85,7 @@ def mark_experiment_done() -> None:
 
 
 def experiment_of_earlier_try() -> str | None:
-    """If the current flow run is a retry, return its earlier experiment name, otherwise None."""
+    """Return the experiment name that the previous try used, or None if this is not a retry."""
     run = _current_flow_run()
     name = (run.labels or {}).get(EXPERIMENT) if run is not None else None
     return name if isinstance(name, str) and run is not None and run.run_count > 1 else None
@@ -156,7 +158,7 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
 def was_cancelled(
     workspace: Path, name: str, name_of: Callable[[dict[str, Any]], str | None]
 ) -> bool:
-    """Return whether an experiment's latest flow run, or its parent, was cancelled.
+    """Return whether an experiment's latest flow run, or that flow run's parent, was cancelled.
 
     Args:
         workspace: The workspace folder.
@@ -217,7 +219,7 @@ def correct(record: Record, state: str) -> None:
     """Set the state of a flow run: `finished`, `failed`, `cancelled`, `crashed` or `scheduled`.
 
     `crashed` frees the flow run's concurrency slots. `scheduled` does the same, and also lets
-    Prefect's worker run it again under the same ID.
+    Prefect's worker execute the flow run again under the same ID.
     """
     outer = record.ids[-1]
     with get_client(sync_client=True) as client:

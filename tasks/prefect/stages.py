@@ -65,7 +65,7 @@ STAGES: tuple[Task[..., Any], ...] = (
 
 
 def task_of(function: Callable[..., Any]) -> Task[..., Any]:
-    """Return the task of a stage's function."""
+    """Return the Prefect task that wraps a stage's function."""
     return next(stage for stage in STAGES if stage.fn is function)
 
 

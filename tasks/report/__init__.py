@@ -1,8 +1,8 @@
 """Write a study's findings in formats for people and for programs.
 
-The study's method has already built the `Findings`: the answer, warnings, tables and charts. The
-modules in this package only format them, so a new kind of study needs no change here. The outputs
-and their modules are:
+The study's method, such as a sweep or a calibration, has already built the `Findings`: the answer,
+warnings, tables and charts. The modules in this package only format them, so a new kind of study
+needs no change here. The outputs and their modules are:
 
     report.html                        page, with charts from pictures
     a notebook's cell                  notebook

@@ -1,8 +1,8 @@
 """Write the tables of an experiment's runs as Parquet data sets that other programs can read.
 
-A data set can be loaded with one line of code. Its files are hard links to the files of the runs,
-and the settings are encoded in the folder names. Experiments that share a run can therefore label
-it differently without copying it.
+A data set can be loaded with one line of code. The data set's files are hard links to the files of
+the runs, and the settings are encoded in the folder names. Experiments that share a run can
+therefore label it differently without copying it.
 """
 
 from __future__ import annotations
@@ -44,9 +44,9 @@ def write_data_sets(
 ) -> list[Path]:
     """Write `tables/NAME/label=POINT/KEY=VALUE/REPLICATE.parquet`, and return the files.
 
-    A table that is stored in a separate file is hard-linked, unless its column types differ from
-    the other runs'. The small tables of consecutive replicates share a file, which is named after
-    the first replicate.
+    If a run's table is stored in a separate file, that file is hard-linked, unless its column types
+    differ from those of the other runs. The small tables of consecutive replicates share a file,
+    which is named after the first replicate.
 
     Args:
         workspace: The workspace folder.
@@ -86,7 +86,7 @@ def _has_own_file(part: Part) -> bool:
 
 
 def _group_by_file(parts: Sequence[Part]) -> Iterator[list[Part]]:
-    """Yield the parts that go into each file of a data set."""
+    """For each file of a data set, yield the per-run tables (`Part`s) that go into the file."""
     for (_, has_file), group in groupby(parts, lambda p: (p.run.label, _has_own_file(p))):
         file_parts = list[Part]()
         n_rows = 0

@@ -8,7 +8,8 @@ therefore written from an iterator, and can be read back as an iterator:
         n_failed = sum(run["state"] == "failed" for run in summary["runs"])
 
 The reader finds the list and its items by their indentation, which is safe because a JSON string
-cannot contain a raw line break. A file with a different layout is read into memory whole.
+cannot contain a raw line break. If a file has a different layout, the entire file is read into
+memory.
 """
 
 from __future__ import annotations

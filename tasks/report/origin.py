@@ -46,7 +46,7 @@ class Origin(NamedTuple):
 
 
 def source_of(experiment: Experiment, workspace: Path) -> Source:
-    """Return the source of the code that an experiment's first point ran."""
+    """Return the `Source` that identifies the model code of an experiment's first point."""
     model = Provenance.of(stored_model(experiment.config["model"]))
     return model.source_of(workspace, experiment.first_point)
 

@@ -1,8 +1,8 @@
 """Write the results of an experiment as a self-contained HTML page.
 
 Charts are embedded as SVG. Only the interactive chart needs Vega, which adds 0.9 MB. The page's
-content security policy allows its scripts by their hashes, and Vega interprets expressions without
-`eval`.
+content security policy allows only the scripts whose hashes it lists, and Vega interprets
+expressions without `eval`.
 """
 
 from __future__ import annotations
@@ -106,7 +106,7 @@ def template(name: str = "report") -> Template:
 
 
 def _digest(text: str) -> str:
-    """Return the hash source that allows a style or script in a content security policy."""
+    """Return the hash of a style or script, in the syntax of a content security policy."""
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
@@ -118,8 +118,8 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
 def report_page(subject: ReportData, pictures: Gallery) -> str:
     """Return the HTML of the report.
 
-    The answer with its chart, the figures, the explorer and the points are visible. All other
-    sections are collapsed.
+    These sections are expanded: the answer and its chart, the figures, the interactive chart, and
+    the points. All other sections are collapsed.
     """
     findings = subject.findings
     report = (

@@ -1,8 +1,8 @@
 """Draw the charts of an experiment, and write their files.
 
 vl-convert holds the GIL while it draws, so threads alone would not help. A command therefore draws
-in helper processes, and builds the next charts in the meantime. Charts are drawn in the order of
-the report, which begins with the figure that the answer refers to.
+in helper processes, and builds the next charts in the meantime. Charts are drawn in the order in
+which they appear in the report, which begins with the figure that the answer refers to.
 
 `tasks/write_results.py` requests the charts only if `output.plots` is set.
 """

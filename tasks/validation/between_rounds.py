@@ -1,12 +1,13 @@
 """Apply the user's checks before the results are used to choose further runs.
 
-A search chooses its next points from the results so far. If runs were checked only at the end, it
-could spend its budget around a result that is then quarantined. The critical checks are therefore
-applied after each round. The exception is a check that could fail now but pass once there are more
-runs, such as a check with `mostly` or on the mean over a point's runs.
+A search chooses its next points from the results so far. If runs were checked only at the end, the
+search could spend its budget around a result that is then quarantined. The critical checks are
+therefore applied after each round. The exception is a check that could fail now but pass once there
+are more runs, such as a check that uses the argument `mostly`, or a check of the mean over a
+point's runs.
 
-`tasks/execution/rounds.py` applies the checks. `tasks/history/growth.py` uses them to determine
-whether changed expectations would have led to different runs.
+`tasks/execution/rounds.py` applies the checks. `tasks/history/growth.py` uses the checks to
+determine whether changed expectations would have led to different runs.
 """
 
 from __future__ import annotations

@@ -24,7 +24,10 @@ STAND_INS = {ord(character): 0xFDD0 + n for n, character in enumerate(MARKUP)}
 
 
 def write_data_docs(folder: Path, experiment: str, suites: Sequence[SuiteResult]) -> Path:
-    """Write the Data Docs into an experiment's folder, replacing old pages. Return the index."""
+    """Write the Data Docs into an experiment's folder, and return the index page's path.
+
+    Any old pages are replaced.
+    """
     folder.mkdir(parents=True, exist_ok=True)
     with TemporaryFolder() as built, ResultFolder(folder).recording():
         _build(str(built), experiment, suites)
@@ -73,7 +76,10 @@ def _build(target: str, experiment: str, suites: Sequence[SuiteResult]) -> None:
 
 
 def _add_notes(suite: dict[str, Any], result: dict[str, Any]) -> None:
-    """Add the details that the pages would omit: rules that had no rows, and the failed runs."""
+    """Add notes that list the failed runs, and the rules that had no rows to check.
+
+    The pages would otherwise omit these details.
+    """
     unchecked = result["meta"]["not_checked"].items()
     suite["notes"] = [_note(f"Not checked: {name} ({why})") for name, why in unchecked] or None
     for entry in result["results"]:

@@ -13,7 +13,7 @@ REPORT = "validation.json"
 
 
 def write_validation(folder: Path, report: ValidationReport, experiment: str) -> None:
-    """Write the report and the suite files, and remove any files from a different report."""
+    """Write the report and the suite files, and remove any files left by a different report."""
     if not _is_written(folder, report):
         for outdated in (SUITES, DATA_DOCS):
             ResultFolder(folder).keep_only(outdated, ())

@@ -47,7 +47,10 @@ A command starts it early, so that the slow import delays neither the runs nor t
 
 
 class Checked(NamedTuple):
-    """A summary of the runs to check, which is faster to send to `VALIDATOR` than the runs."""
+    """A summary of the runs to check.
+
+    Sending the summary to the helper process (`VALIDATOR`) is faster than sending the runs.
+    """
 
     n: int
     model: str
@@ -152,7 +155,10 @@ def _check_columns(
 
 
 def _evaluate(ledger: Ledger, batch: Any, judged: Sequence[Judged]) -> None:
-    """Add the results for a batch to the totals of the rules that have rows."""
+    """Evaluate the rules on a batch, and add the results to each rule's total.
+
+    Rules that have no rows to check are skipped.
+    """
     from great_expectations import ExpectationSuite
 
     totals = {rule.name: total for rule, total, _ in judged if rule.status != NOT_CHECKED}

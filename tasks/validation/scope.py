@@ -7,7 +7,7 @@ at once, but only where that cannot change a verdict. For example, on the table 
 - "the mean is below 5" or "the values increase" needs all steps of one run, and no other rows.
 
 The table `runs` has one row for each run. In that table, a mean is taken over the runs of a point,
-and `mostly` or a z-score refers to the whole experiment.
+whereas the argument `mostly` and z-scores refer to the whole experiment.
 """
 
 from __future__ import annotations

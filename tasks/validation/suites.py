@@ -70,7 +70,7 @@ def _with_floats(value: Any) -> Any:
 
 
 class Judged(NamedTuple):
-    """A rule, with its Great Expectations result and the runs that fail it."""
+    """A rule, with its Great Expectations result and the runs that break the rule."""
 
     rule: RuleResult
     total: Total

@@ -143,7 +143,7 @@ class Check:
 
 
 def _describe_observed(result: Mapping[str, Any]) -> str:
-    """Describe the value that an expectation on a whole column or table observed."""
+    """Describe the observed value of an expectation that checks a whole column or table."""
     lists = {word: result.get(f"partial_{word}_list") for word in ("unexpected", "missing")}
     set_difference = " and ".join(f"{word} {values}" for word, values in lists.items() if values)
     return shortened(
@@ -154,7 +154,9 @@ def _describe_observed(result: Mapping[str, Any]) -> str:
 def check_table(
     great_expectations: Any, ledger: Ledger, runs: Sequence[Run], checks: Sequence[Check]
 ) -> list[str]:
-    """Apply checks that all refer to the same table. Return the columns that any run has.
+    """Apply checks that all refer to the same table.
+
+    Return the columns that occur in at least one run.
 
     Args:
         great_expectations: The imported Great Expectations module.
@@ -199,7 +201,7 @@ class TableChecks:
         return names
 
     def check_each_run(self, ledger: Ledger, runs: Sequence[Run], table: str) -> list[str]:
-        """Check a table other than `runs`, and return the columns that any run has."""
+        """Check a table other than `runs`. Return the columns that occur in at least one run."""
         seen_columns: dict[str, None] = {}
         waiting = list[Part]()
         n_waiting = 0
@@ -282,7 +284,10 @@ class TableChecks:
             check.add(outcome, parts, len(rows))
 
     def _validate(self, check: Check, rows: pd.DataFrame) -> Any:
-        """Evaluate a check. The result lists all unexpected rows if they may span several runs."""
+        """Evaluate a check.
+
+        If the rows may come from several runs, the result lists all unexpected rows.
+        """
         is_mixed = check.scope is Scope.ROW or check.own.table == RUNS
         form = {
             "result_format": "COMPLETE" if is_mixed else "SUMMARY",

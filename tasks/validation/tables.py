@@ -33,7 +33,7 @@ RUNS_AT_ONCE = 50
 
 
 class Part(NamedTuple):
-    """Rows of one run, or one row of each of several runs."""
+    """A piece of a table: either rows from a single run, or one row from each of several runs."""
 
     runs: Sequence[str]
     rows: pd.DataFrame
@@ -64,7 +64,7 @@ def table_of_runs(runs: Sequence[Run]) -> Part:
 def read_table(
     ledger: Ledger, runs: Sequence[Run], name: str, wanted: Collection[str]
 ) -> Iterator[tuple[Part, list[str]]]:
-    """Yield, for each run, the wanted columns of its table and the names of all its columns.
+    """Yield, for each run, the wanted columns of its table and the names of all the columns.
 
     A run that does not have the table yields no rows.
 
@@ -133,7 +133,7 @@ def _steps(
 ) -> Iterator[tuple[int, pd.DataFrame]]:
     """Yield the ID and the step table of each run.
 
-    For a function model, the table has the length of the longest wanted series.
+    If the model is a function, the table is as long as the longest series in `wanted`.
     """
     horizons = {run.id: run.horizon for run in runs}
     if (

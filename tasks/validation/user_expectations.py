@@ -76,7 +76,8 @@ def check_expectations(
         ledger: The ledger that holds the runs.
         runs: The runs to check.
         expectations: The user's expectations.
-        breaking_rules: The keys of the runs that break a ledger rule. Only their metrics are read.
+        breaking_rules: The keys of the runs that break a ledger rule. Of these runs, only the
+            metrics are checked.
         are_all: False if more runs will follow. Checks on a table or column that no run has yet are
             then skipped, because a later run may add it.
 

@@ -15,7 +15,7 @@ Example::
     results.means["wait"]
 
 `run`, `optimise` and `calibrate` start experiments, and `load` reads a stored one. The errors that
-they raise on purpose are subclasses of `QuorumlabError`.
+these functions raise on purpose are subclasses of `QuorumlabError`.
 
 This module also has the base classes for plug-in models. The other public modules are `stages`,
 `capabilities`, `network` and `mesa`.
@@ -126,10 +126,10 @@ def __dir__() -> list[str]:
 
 
 class _MovedModuleFinder:
-    """Finds a module of an earlier release, if today's package has no code of that name.
+    """Resolves a module name from an earlier release, if no current module has that name.
 
-    This finder comes before Python's own. After `git pull`, a folder that has moved stays behind with its
-    `__pycache__`, and Python would import that as an empty package.
+    This finder runs before Python's default finders. If `git pull` moves a package, the old folder
+    remains because it contains `__pycache__`. Python would import that folder as an empty package.
     """
 
     def find_spec(

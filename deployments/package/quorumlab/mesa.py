@@ -1,7 +1,7 @@
 """The built-in network model, for use with Mesa.
 
-`AnomalyModel` is written with Mesa agents, which you can subclass. `NetworkModel` is a Mesa view of
-the fast implementation of the same model.
+`AnomalyModel` is written with Mesa agents, which you can subclass. `NetworkModel` gives the fast
+implementation of the same model a Mesa interface.
 """
 
 from __future__ import annotations

@@ -2,6 +2,6 @@
 
 The driver (`updates`) only sends the keys of changed runs to a second process (`..publisher`). That
 process reads the runs from the ledger (`tally`) and writes to MLflow (`display`). The final
-publication completes the same MLflow runs (`..completion`). If there is no publication, a reminder
-file (`..reminders`) ensures that the runs are ended.
+publication completes the same MLflow runs (`..completion`). If the results are never published, a
+reminder file (`..reminders`) ensures that the runs are ended.
 """

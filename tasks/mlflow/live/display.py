@@ -1,4 +1,4 @@
-"""Write an experiment's live runs to MLflow, and end the runs that no publication completed."""
+"""Write an experiment's live runs to MLflow, and end those that never got final results."""
 
 from __future__ import annotations
 
@@ -74,10 +74,10 @@ class _Place(NamedTuple):
 
 
 class Display:
-    """The live runs of an experiment. If an update cannot send some data, the next one does."""
+    """The live runs of an experiment. Data that one update cannot send is sent by the next."""
 
     def __init__(self, tally: Tally, tracking: TrackingConfig, reminder: Path) -> None:
-        """Begin with nothing sent."""
+        """Initialize the state without sending anything to MLflow."""
         self._tally = tally
         self._tracking = tracking
         self._reminder = reminder
@@ -91,7 +91,7 @@ class Display:
         """The IDs of the MLflow runs whose description already shows an error."""
 
     def update(self, changed: Iterable[str], n_planned: int) -> None:
-        """Read the runs with the keys `changed`, and send the total counts and some points.
+        """Read the runs with the keys `changed`, and send the totals and the points that are due.
 
         Raises:
             QuorumlabError: MLflow or the ledger does not respond.
@@ -126,7 +126,7 @@ class Display:
         """Return the metrics of a point, or an empty dict if none of its runs has ended.
 
         MLflow's comparison page opens on the metric that was logged first, even after the final
-        results are added. The first metric is therefore the one that will hold the final mean.
+        results are added. The dict therefore begins with the metric that will hold the final mean.
         """
         point = self._tally.points[index]
         if not any(point.states[state] for state in ENDED):
@@ -234,8 +234,8 @@ class Display:
 def end_runs(ledger: Ledger, file: Path) -> None:
     """End the MLflow runs that a reminder file refers to, and remove the file.
 
-    If no publication will ever complete a live run, the run is deleted, unless a user has added
-    data to it.
+    If a live run will never receive final results, the run is deleted, unless a user has added data
+    to it.
 
     Raises:
         QuorumlabError: MLflow cannot be reached from here, or the file is damaged.

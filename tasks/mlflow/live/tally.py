@@ -48,7 +48,7 @@ class Tally:
     """The running counts and means of an experiment."""
 
     def __init__(self, ledger: Ledger, name: str, *, has_means: bool) -> None:
-        """Begin with nothing read."""
+        """Create an empty tally."""
         self.ledger = ledger
         self.name = name
         self.has_means = has_means
@@ -96,7 +96,7 @@ class Tally:
         self._ended.update(row.point for row in rows if row.state in ENDED)
 
     def main_keys(self) -> dict[str, str]:
-        """Return MLflow's key of each main metric."""
+        """Return the MLflow key of each main metric."""
         keys = mlflow_keys(self._metrics, [*BOUNDS, *RANGES])
         # Records have the length metric only if they are read together with a run that stopped
         # early.

@@ -111,7 +111,7 @@ class LiveUpdates:
 
     @property
     def has_runs(self) -> bool:
-        """Whether MLflow may have live runs of this command."""
+        """Whether MLflow may contain live runs that this command created."""
         return self._reminder is not None and is_written(Path(self._reminder.name))
 
     @property
@@ -120,7 +120,7 @@ class LiveUpdates:
         return None if self._messenger is None or self._messenger.wait(0) else self._messenger
 
     def forget_runs(self) -> None:
-        """Record that no run needs to be ended, as after a publication."""
+        """Record that no MLflow run needs to be ended, for example after a publication."""
         if self._reminder is not None:
             Path(self._reminder.name).unlink(missing_ok=True)
 
@@ -167,7 +167,10 @@ class LiveUpdates:
             self._note(f"live updates in MLflow have stopped: {error}. The experiment goes on")
 
     def _note(self, text: str) -> None:
-        """Show a note, not a warning. The final publication warns if MLflow is still down."""
+        """Show a note.
+
+        No warning is needed, because the final publication warns if MLflow is still down.
+        """
         if not self._stopped.is_set():
             self._session.note(text)
 
