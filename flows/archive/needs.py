@@ -254,7 +254,10 @@ class _Clues:
         needs.warnings.append(f"{warning_start}, so the archive has those that git tracks")
 
     def _add_failed(self, needs: Needs) -> None:
-        """Add the files named in the settings of failed runs, which have no record of used files."""
+        """Add the files named in the settings of failed runs.
+
+        Failed runs have no record of the files that they used.
+        """
         if failed := [row for row in self._rows if not row.has_result]:
             needs.likely |= self._files_named_by(_words_of_runs(failed))
             if not self._results:
