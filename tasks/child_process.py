@@ -1,9 +1,9 @@
 """Run a quorumlab module as a child process.
 
-Workers, helpers, the Prefect server, the MLflow publisher and the link to Ray all start here. If
-the driver has a fork server, the child is forked from that server and inherits its imported
-modules. Otherwise the child is a new interpreter. In both cases the module's `main` function runs
-in a new session, with the given environment variables.
+This module starts the workers, the helper processes, the Prefect server, the MLflow publisher and
+the process that connects to Ray. If the driver has a fork server, the child is forked from that
+server and inherits its imported modules. Otherwise the child is a new interpreter. In both cases
+the module's `main` function runs in a new session, with the given environment variables.
 
 Parent and child exchange Python objects over a socket. If either process dies, the other notices
 immediately.
@@ -121,7 +121,7 @@ class ChildProcess:
         self.connection.close()
 
     def cause_of_death(self) -> str:
-        """Describe the child's exit code or signal, and its last line of output.
+        """Return a message with the child's exit code or signal, and its last line of output.
 
         Call this after the child's socket has closed.
         """

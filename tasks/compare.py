@@ -12,7 +12,7 @@ from quorumlab.tasks.session import Session
 
 
 def compare_points(session: Session, outcome: Outcome, search: object = None) -> Outcome:
-    """Return a copy of the outcome with the findings of the study's method.
+    """Compute the findings with the study's method, and return a copy of `outcome` with them.
 
     `search` is ignored, because the configuration determines whether the study is a search.
     """

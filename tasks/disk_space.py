@@ -28,7 +28,7 @@ from quorumlab.sim_core.text.messages import listed
 
 MOST_POINTS = 12
 ENOUGH_SECONDS = 0.5
-"""Time budget for measuring the table sizes of further points.
+"""Time budget for measuring the table sizes of more than one point.
 
 The last point is measured first, then the first point. If the user has chosen which steps to keep,
 other points follow until this time is used up. If the user has not chosen the steps, no other

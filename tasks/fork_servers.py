@@ -1,10 +1,10 @@
 """Fork servers, from which child processes start without importing libraries again.
 
 A sweep starts workers, the Prefect server and several helpers. As new interpreters, each would
-spend seconds importing libraries that the driver has already imported. A fork has these libraries
-immediately. However, a fork also inherits open databases, and locks held by threads that do not
-exist in the fork. Most children are needed only after the driver has opened databases and started
-threads, for example to replace a dead worker.
+spend seconds importing libraries that the driver has already imported. In a forked process, these
+libraries are already imported. However, a fork also inherits open databases, and locks held by
+threads that do not exist in the fork. Most children are needed only after the driver has opened
+databases and started threads, for example to replace a dead worker.
 
 The driver therefore imports the shared libraries and forks *before* it starts a thread, opens a
 database or loads any user code. This fork is a *fork server*: it waits, and forks again for each
@@ -67,8 +67,8 @@ def importing_for_children(*, keeps_server: bool = True) -> Iterator[None]:
     """Start a fork server after the imports in this block, if forking is still safe.
 
     Forking is safe if the process has only one thread, and if every import of a package since the
-    call to `allow_forks` took place inside an `importing_for_children` block. Any other package may
-    be a plug-in, and thus user code.
+    call to `allow_forks` took place inside an `importing_for_children` block. A package that was
+    imported anywhere else may be a plug-in, and thus user code.
 
     Args:
         keeps_server: If False, record the block's imports as safe, but start no server.

@@ -1,4 +1,4 @@
-"""A profile of one run of a user's model, as the tables and advice that all formats show."""
+"""Profile a run of a user's model, and build the tables and advice for all output formats."""
 
 from __future__ import annotations
 
@@ -45,19 +45,22 @@ class Section:
 
 @dataclass(frozen=True)
 class Profile:
-    """All measurements of a profile. A program in another language has only its `timing`."""
+    """All measurements of a profile.
+
+    If the model is a program in another language, no profiler runs, and only `timing` is measured.
+    """
 
     subject: Subject
     timing: Timing
     seconds: Sequence[float]
-    """The duration of each sample, without warm-up."""
+    """The duration of each timed run, excluding the warm-up of a new process."""
     time: TimeProfile | None = None
     memory: MemoryProfile | None = None
     timers: Sequence[Timer] = ()
 
     @property
     def summary(self) -> str:
-        """The time and memory of a run without a profiler."""
+        """A summary of the time and memory that a run needs when no profiler is active."""
         timing = self.timing
         run = seconds_in_words(median(self.seconds))
         text = f"{self.subject.name}: a run takes {run}, and {timing.peak_mb:,.0f} MiB at its peak."
@@ -185,7 +188,7 @@ class Profile:
 def profile_of(subject: Subject, names: Sequence[str], show: Show) -> Profile:
     """Measure a few runs without a profiler, and then execute more runs under a time profiler.
 
-    Memory is not profiled here, because that takes the longest.
+    This function does not run the memory profiler, because memory profiling is the slowest step.
 
     Args:
         subject: the model version and the point to profile.

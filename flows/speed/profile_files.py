@@ -26,7 +26,7 @@ SHOWN_TYPES = 10
 
 
 def profile_files(profile: Profile) -> dict[str, str]:
-    """Return the contents of a profile's files by name."""
+    """Return the content of each of a profile's files, keyed by file name."""
     name = profile.subject.name
     time = profile.time
     memory = profile.memory
@@ -93,7 +93,7 @@ def _render_page(
 
 
 def _figures(profile: Profile) -> dict[str, Any]:
-    """Return the whole profile as JSON-compatible numbers: shares of the time, and bytes."""
+    """Return the profile as data for JSON, with fractions of the total time and sizes in bytes."""
     time = profile.time
     memory = profile.memory
     steps = profile.timing.steps

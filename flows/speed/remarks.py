@@ -11,11 +11,14 @@ from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.speed.timings import Timing
 
 NOTABLE = 0.3
-"""A note is shown if the warm-up takes more than this fraction of the time of a first run."""
+"""A note is shown if the warm-up takes more than this fraction of a process's first run."""
 
 
 def on_warm_up(subject: Subject, timing: Timing) -> Iterator[str]:
-    """Yield a note if every run repeats a long warm-up, or if the warm-up is not measurable."""
+    """Yield a note if every run repeats a long warm-up, or if the warm-up is not measurable.
+
+    Here, the warm-up is the extra time that the first run in a process takes.
+    """
     if (
         timing.warm_up
         and timing.warm_up > NOTABLE * median(timing.first)

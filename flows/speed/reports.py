@@ -1,6 +1,7 @@
 """The benchmark report of a user's model.
 
-It has the same format as the report of quorumlab's benchmarks, so trends work for both.
+The report has the same format as the report of quorumlab's own benchmarks, so trends over time can
+be shown for both.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ Row = dict[str, Any]
 
 
 def model_report(subject: Subject, rows: Sequence[Row]) -> dict[str, Any]:
-    """Return a report with the project's commit, and the libraries that the model has run with."""
+    """Return a report that holds `rows`, the project's commit, and the model's libraries."""
     version = subject.loaded.checkout.version
     metadata = {"model": name_of(subject.settings.program), "libraries": version.libraries}
     metadata |= {"model_version": version.code}
@@ -27,7 +28,10 @@ def model_report(subject: Subject, rows: Sequence[Row]) -> dict[str, Any]:
 
 
 def timing_row(subject: Subject, timing: Timing, seconds: Sequence[float]) -> Row:
-    """Return the figures of one point. `seconds` are the times of its runs without warm-up."""
+    """Return the measurements of one point as a row of the report.
+
+    `seconds` holds the duration of each run, excluding the warm-up of a new process.
+    """
     figures = statistics([Reading(duration, timing.peak_mb) for duration in seconds])
     startup = {
         "import_seconds": timing.import_seconds,
@@ -38,7 +42,10 @@ def timing_row(subject: Subject, timing: Timing, seconds: Sequence[float]) -> Ro
 
 
 def comparison_row(subject: Subject, speed: Speed, reference: str) -> Row:
-    """Return the current figures of one point, with the reference's figures under `against`."""
+    """Return the current measurements of one point as a row of the report.
+
+    The measurements of the earlier version are stored under the key `against`.
+    """
     turns = speed.turns
     change = speed.change
     new, old = (

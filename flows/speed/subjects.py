@@ -1,4 +1,7 @@
-"""Build the subjects to measure: each point of the current version and of an earlier version."""
+"""Build the subjects whose speed is measured.
+
+A *subject* is one version of the model, either the current or an earlier one, at one point.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ class Reference:
     """The earlier version with which the current version is compared."""
 
     name: str
-    """The name in messages, such as `the experiment shop` or `HEAD~1 (0a1b2c3d)`."""
+    """The name used in messages, such as `the experiment shop` or `HEAD~1 (0a1b2c3d)`."""
     earlier: Earlier
     overrides: Sequence[str] = ()
     points: Sequence[Mapping[str, Any]] = ()
@@ -72,7 +75,7 @@ class Reference:
 
 
 def plan_of(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
-    """Return the runs with which a study of a user's model begins.
+    """Return the plan for the first round of a study that uses a user's model.
 
     Raises:
         UserError: the study does not use a user's model, or cannot be planned.
@@ -90,7 +93,7 @@ def plan_of(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
 def subjects_of(
     plan: Plan, points: Sequence[int], workspace: Path, version_name: str = ""
 ) -> Iterator[list[Subject]]:
-    """Yield a list with a subject for each point.
+    """Yield a list of the subjects to measure, with one subject for each point.
 
     When the `with` block ends, the subjects' processes are stopped and their private copies of the
     project are deleted.
@@ -134,7 +137,7 @@ def _runs_of(plan: Plan, point: int) -> list[RunSpec]:
     """Return `N_SEEDS` runs of a point, each with a different seed.
 
     If the user chose the seeds, or if inputs are drawn for each run, return only the planned runs,
-    up to that number.
+    and at most `N_SEEDS` of them.
     """
     runs = [
         spec
@@ -148,7 +151,7 @@ def _runs_of(plan: Plan, point: int) -> list[RunSpec]:
 
 
 def find_reference(name: str, plan: Plan, workspace: Path) -> Reference:
-    """Return the reference for `name`: an experiment if one exists, or else a git revision.
+    """Return the version that `name` refers to: an experiment, or otherwise a git revision.
 
     Raises:
         UserError: `name` is neither an experiment nor a revision, or the experiment has no stored
@@ -180,7 +183,7 @@ def find_reference(name: str, plan: Plan, workspace: Path) -> Reference:
 
 
 def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Reference:
-    """Return the version that an experiment ran. Its model may be in a different file now.
+    """Return the version that an experiment ran. The model may have moved to another file since.
 
     Raises:
         UserError: the experiment has no stored version, or it ran several models and none of them

@@ -1,4 +1,7 @@
-"""Sample several subjects alternately, so that a busy machine slows them all equally."""
+"""Time several subjects alternately, so that a busy machine slows them all equally.
+
+A *subject* is one version of a model at one point. In each *turn*, every subject is timed once.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ def take_turns(
     show: Show,
     turns: Turns | None = None,
 ) -> Turns:
-    """Sample the subjects alternately, with the same seeds for each subject.
+    """Time the subjects alternately, with the same seeds for each subject.
 
     Every second turn runs in reverse order, so that no subject is always first.
 

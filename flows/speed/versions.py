@@ -1,16 +1,18 @@
 """Compare the current version of a model with an earlier version, in speed and in results.
 
-`compare_speed` takes *pairs*: a sample of each version with the same seed. It takes at least 6 and
-at most 40 pairs. It stops early when the confidence interval of the time ratio is narrow, or when,
-after 10 pairs, the interval lies entirely on one side of the threshold. It stops only after an even
-number of pairs, so that each version goes first equally often. If every run of an experiment would
-repeat a warm-up, the verdict includes that warm-up.
+`compare_speed` measures *pairs*. A pair consists of one timing of each version with the same seed.
+The function measures at least 6 and at most 40 pairs. It stops early when the confidence interval
+of the time ratio is narrow, or when, after 10 pairs, the interval lies entirely on one side of the
+threshold. It stops only after an even number of pairs, so that each version goes first equally
+often. The first run in a process may take extra time, called the *warm-up*. If every run of an
+experiment would repeat the warm-up, the verdict is based on times that include it.
 
 `compare_results` executes both versions with the same seeds, and stops at the first seed whose
-results differ. A difference need not come from the edit: a log file may contain the time of day.
-Each version is therefore executed once more, and any result that differs between two executions of
-the same version is *unsteady*. Unsteady results, and other results that could not be compared, are
-listed, and the versions' results are then not reported as identical:
+results differ. A difference is not necessarily caused by an edit of the model. For example, a log
+file may contain the time of day. Each version is therefore executed once more, and any result that
+differs between two executions of the same version is *unsteady*. If any result is unsteady or
+cannot be compared for another reason, the output lists that result, and does not claim that all
+results are identical:
 
     Not compared, because it differs between two runs of one version with one seed: the file
     log.txt.
@@ -46,20 +48,22 @@ MAX_SECONDS = 600.0
 
 @dataclass(frozen=True)
 class Rule:
-    """How two versions are compared."""
+    """The settings for comparing the speed of two versions."""
 
     threshold: float = THRESHOLD
     alpha: float = ALPHA
     repeat: int | None = None
     """The number of pairs. By default, pairs are taken until the verdict is clear."""
     seconds: float = MAX_SECONDS
-    """The time limit for one point. After it, sampling stops as soon as there are `MIN_PAIRS`
-    pairs."""
+    """The time limit for one point.
+
+    Once this time has passed, sampling stops as soon as there are `MIN_PAIRS` pairs.
+    """
 
 
 @dataclass(frozen=True)
 class Speed:
-    """The samples of two versions at one point. The current version comes first."""
+    """The timings of two versions at one point. The current version comes first."""
 
     turns: Turns
     rule: Rule
@@ -140,9 +144,9 @@ class Sameness:
     seed: int | None = None
     """The model's seed in the run that differs."""
     unsteady: set[str] = field(default_factory=set)
-    """Results that cannot be compared, as they vary with the same version and seed."""
+    """Results that cannot be compared, because they vary even if version and seed are the same."""
     not_kept: set[str] = field(default_factory=set)
-    """Returned values that are neither metrics nor tables."""
+    """Values that the model returns, but that are neither metrics nor tables."""
     lost_tables: set[str] = field(default_factory=set)
     outside: set[str] = field(default_factory=set)
     """Files that the runs write outside their copy of the project."""
@@ -189,7 +193,9 @@ class Sameness:
 
 
 def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sameness:
-    """Execute both versions as experiments do, and compare every step's metrics, tables and files.
+    """Run both versions as an experiment would, and compare their results.
+
+    The comparison covers the metrics of every step, the tables and the files.
 
     Args:
         new: the current version.

@@ -1,18 +1,19 @@
-"""Compare the speed of a scheduled experiment with its reference, after the source code changed.
+"""After a change to the source code, compare a scheduled experiment's speed with its reference.
 
-The timing has a `Budget`. Points are timed one after the other, always in the same order, so that
-all experiments of a scheduled study measure the same points. A point is skipped if its comparison
-cannot fit into the remaining time: a model that takes 3 s to import and 2 s to run needs 14 runs of
-5 s each, which is more than a budget of one minute. If the budget runs out anyway, the current run
-is stopped. The experiment's `Night` record lists the points whose speed is unknown.
+The *reference* is an earlier experiment of the same study. The comparison has a time limit
+(`Budget`). Points are timed one after the other, always in the same order, so that all experiments
+of a scheduled study measure the same points. A point is skipped if its comparison cannot fit into
+the remaining time. For example, suppose that a model takes 3 s to import and 2 s to run. It needs
+14 runs of 5 s each, which is more than a budget of one minute. If the budget runs out anyway, the
+current run is stopped. The experiment's `Night` record lists the points whose speed is unknown.
 
-Each point is compared with the same reference from one experiment to the next, as is done for
-results. Small slowdowns thus accumulate until they are detected. The current experiment becomes the
-point's new reference in three cases: the point is faster, the point has been reported as slower, or
-only data files have changed, which makes the workload different.
+A point keeps the same reference from one experiment to the next, just as it does when results are
+compared. Small slowdowns thus accumulate until they are detected. The current experiment becomes
+the point's new reference in three cases: the point is faster, the point has been reported as
+slower, or only data files have changed, which makes the workload different.
 
-A slowdown does not fail a scheduled experiment, because `fail_on_worse` (`flows/deployed/study.py`)
-was released as a check of results only.
+A slowdown does not fail a scheduled experiment, because the option `fail_on_worse`
+(`flows/deployed/study.py`) covered only results when it was released.
 """
 
 from __future__ import annotations
@@ -88,11 +89,11 @@ def with_speed(
     log: Callable[[str], object],
     clock: Callable[[], float] = time.monotonic,
 ) -> Night:
-    """Add the change in speed to a scheduled experiment, if the model's source code has changed.
+    """If the model's source code has changed, add a speed comparison to the record `night`.
 
-    The model is also timed if the study's time budget has changed, so that points without a clear
-    verdict can get one. If the timing fails, only a note is added, because the
-    verdict on the results does not depend on speed.
+    The model is also timed if the study's time budget has changed, so that points whose speed was
+    undecided can get a verdict. If the timing fails, only a note is added, because the verdict on
+    the results does not depend on speed.
 
     Args:
         night: the record of the scheduled experiment.
@@ -229,7 +230,7 @@ def _expect_no_harm(subject: Subject) -> None:
 
 @dataclass(frozen=True)
 class _Watch:
-    """The timing of one scheduled experiment.
+    """Measures the speed of the points of one scheduled experiment.
 
     Results are added to `found` immediately, so an interruption loses nothing.
     """
@@ -245,12 +246,12 @@ class _Watch:
     def time_points(
         self, plan: Plan, chosen: Sequence[int], run_seconds: Mapping[str, float]
     ) -> None:
-        """Time each chosen point that fits the budget, and profile the first slower point."""
+        """Time each chosen point that fits the budget. Profile the first that has become slower."""
         versions: dict[str, list[Subject]] = {}
         with ExitStack() as stack:
 
             def subjects(experiment: Experiment | None) -> list[Subject]:
-                """Return the subjects for an experiment's version, and start them on first use.
+                """Return the subjects to time for an experiment's version. Start them on first use.
 
                 If `experiment` is None, the current version is used.
                 """

@@ -1,10 +1,12 @@
-"""The output of commands. These modules decide the layout, and `sim_core/findings` the content.
+"""The terminal output of commands.
 
-During `quorumlab run`, the stages report to the `Terminal` of `progress.py`, which shows progress
-bars, or plain lines if the output is a file. At the end, the `Terminal` prints the answer through
-`findings.py`, and then the summary of `closing_lines.py`: how the runs ended, and where the results
-are. The answer should fit on one screen, so `tables.py` drops rows and columns from large tables.
-Warnings are never truncated.
+These modules decide the layout. The content comes from `sim_core/findings`.
+
+During `quorumlab run`, the stages report to the class `Terminal` in `progress.py`. It shows
+progress bars, or prints plain lines if the output is a file. At the end, the `Terminal` prints the
+answer through `findings.py`. It then prints a summary from `closing_lines.py`, which says how the
+runs ended and where the results are. The answer should fit on one screen, so `tables.py` drops rows
+and columns from large tables. Warnings are never truncated.
 
 `experiments.py` prints the table of `status`, `errors.py` prints the error of a failed command,
 `activity.py` shows a spinner, and `questions.py` asks the user for confirmation.

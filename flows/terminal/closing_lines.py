@@ -87,7 +87,7 @@ def closing_lines(outcome: Outcome) -> list[str]:
 def places_of_results(outcome: Outcome, session: Session) -> str:
     """Return the paths of the results, and links to the services.
 
-    If the services are not running, the command that starts them replaces the links.
+    If the services are not running, return the command that starts them instead of the links.
     """
     workspace = session.workspace.folder
     lines = []

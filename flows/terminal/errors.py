@@ -1,4 +1,4 @@
-"""Print the error with which a command ends."""
+"""Print the error message of a failed command."""
 
 from __future__ import annotations
 

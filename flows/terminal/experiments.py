@@ -83,7 +83,7 @@ def _row_cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
 
 
 def _edited_files(ledger: Ledger, experiments: list[Experiment]) -> dict[str, str]:
-    """Map each experiment to the files that changed since the same model's previous experiment."""
+    """Map each experiment to the files changed since the previous experiment with its model."""
     latest_by_program: dict[object, Experiment] = {}
     edits = {}
     for experiment in sorted(experiments, key=lambda experiment: experiment.created_at):
@@ -97,7 +97,7 @@ def _edited_files(ledger: Ledger, experiments: list[Experiment]) -> dict[str, st
 
 
 def swept_in(experiment: Experiment) -> str:
-    """Return the keys in which the points differ, with their values."""
+    """Return the settings that vary between an experiment's points, with their values."""
     values: dict[str, dict[str, Any]] = {}
     for point in experiment.points:
         for key, value in point["values"].items():

@@ -23,7 +23,7 @@ SCREEN_WIDTH = 100
 TEXT_LINES = 30
 """The number of lines on a screen that are available for everything except tables."""
 BLANK_LINES = 2
-"""The number of `TEXT_LINES` that are left blank around a table."""
+"""The number of blank lines around a table. They count towards `TEXT_LINES`."""
 FEWEST_STATEMENTS = 3
 """The minimum number of statements that remain when an answer is shortened."""
 FEWEST_LINES = 8
@@ -33,7 +33,10 @@ MOST_LINES = 22
 MAX_SENTENCES = 3
 """An answer with more sentences than this is summarised in a table."""
 MAX_CLAIMS = 5
-"""An answer with more claims than this is summarised in a table, which is then faster to read."""
+"""An answer with more claims than this is summarised in a table, which is faster to read.
+
+A claim is a part of a sentence, such as "rises with speed".
+"""
 NEXT_CLAIM = re.compile(r"(?<=;) |(?<=,) (?=but |and (?:most|sooner|rises|falls|peaks|dips) )")
 """Matches the space between two claims in a sentence about a sweep."""
 
@@ -72,8 +75,8 @@ def show_findings(
         title: A prefix for the heading, such as the name of the experiment.
         room: The number of lines available. Tables shrink to fit, but warnings are never cut.
         has_heading: Print the heading even if the answer has no statements.
-        most_text: The number of lines available for everything except tables. The last statements
-            are omitted if they do not fit, and remain in the report.
+        most_text: The number of lines available for everything except tables. If the last
+            statements do not fit, they are not printed, but the report still contains them.
 
     Returns:
         The number of lines printed.
@@ -173,7 +176,10 @@ def _render_bullets(statements: Sequence[Statement], console: Console) -> Render
 
 
 def _split_claims(sentence: str, width: int) -> Iterator[str]:
-    """Yield a line for each claim. If a claim is too wide, its details go on a second line."""
+    """Split a sentence into its claims, such as "rises with speed", and yield a line for each.
+
+    If a claim is too wide, its details go on a second line.
+    """
     for claim in NEXT_CLAIM.split(sentence):
         yield from re.split(r"(?<=\),) ", claim, maxsplit=1) if len(claim) > width else [claim]
 

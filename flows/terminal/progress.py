@@ -74,7 +74,7 @@ Building the table reads every run, and no worker receives a batch in the meanti
 
 @dataclass(slots=True)
 class _OpenRun:
-    """The progress of a run that is in a batch.
+    """The progress of a run that has been sent to a worker in a batch.
 
     Other runs are not tracked individually, because there may be a million of them.
     """
@@ -92,7 +92,8 @@ class _Display(Progress):
     def show(self, table: RenderableType | None) -> None:
         """Replace the table and redraw immediately.
 
-        If the height of the display changed during a later print, Rich would erase other lines.
+        Without this redraw, the height of the display could change during a later print, and Rich
+        would then erase other lines.
         """
         self.table = table
         if self.live.is_started:
@@ -287,9 +288,10 @@ class Terminal(ProgressListener):
         show_warning(text, self.console)
 
     def changed(self, found: Findings, session: Session) -> None:
-        """Store how an edit changed the results, to be printed later below the answer.
+        """Remember how an edit of the model changed the results, to print this below the answer.
 
-        With more than `MAX_CHANGES` changes, a command that lists them is shown instead of a table.
+        If there are more than `MAX_CHANGES` changes, the table is omitted, and the user is shown a
+        command that lists the changes.
         """
         is_few = bool(found.tables) and len(found.tables[0].rows) <= MAX_CHANGES
         notes = list(found.answer.notes)

@@ -13,7 +13,7 @@ from quorumlab.sim_core.text.escaping import printable
 def agrees(reason: str, question: str) -> bool:
     """Print `reason`, ask a yes-or-no question, and return the answer.
 
-    In a pipe or a background job, return False without asking.
+    If the command runs in a pipe or as a background job, return False without asking.
     """
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         return False

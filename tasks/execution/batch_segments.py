@@ -1,8 +1,8 @@
-"""Store the results that a worker sends for a batch in the workspace and the ledger.
+"""Receive a batch's results from a worker, and store them in the workspace and the ledger.
 
-A worker stores nothing itself. It sends its results as segments. If a segment has a large
-checkpoint or file, the worker sends that data in parts, ahead of the segment. The batch's thread in
-the driver handles each segment in these steps:
+A worker stores nothing itself. It sends its results as *segments*, each of which holds consecutive
+steps of one run. If a segment contains a large checkpoint or file, the worker sends that data in
+parts, ahead of the segment. The batch's thread in the driver handles each segment in these steps:
 
 1. If the run has started from the warm-up of another run, a copy of the warm-up's steps is written
    first.
@@ -54,7 +54,7 @@ class BatchSegments:
         self.done: dict[str, Execution] = {}
         """The committed progress of each run, by run key."""
         self.senders: dict[str, Sender] = {}
-        """For each run, its claim's attempt and epoch when it was sent to the current worker."""
+        """The attempt and claim number (epoch) of each run when it was sent to this worker."""
         self._index = batch.index
         self._context = context
         self._specs = {spec.run_key: spec for spec in batch.specs}
@@ -68,14 +68,14 @@ class BatchSegments:
         """
         self._pending: deque[tuple[Future[None], Segment]] = deque()
         self._borrowed_warm_ups: dict[str, Segment] = {}
-        """The warm-up steps of each follower, by run key.
+        """The warm-up steps that each follower takes over from another run, by run key.
 
         The steps are written only after the follower's first segment shows that the follower was
         able to start from the warm-up.
         """
 
     def begin_try(self, claims: Sequence[Claim]) -> None:
-        """Record the claims for a new try, and clear the state of the previous try."""
+        """Record the claims for a new try at executing the batch, and reset the per-try state."""
         self.claims |= {claim.run_key: claim for claim in claims}
         self.senders = {}
         self._ends = {}
@@ -98,7 +98,7 @@ class BatchSegments:
             self._borrowed_warm_ups[run_key] = warm_up
 
     def receive(self, part: FilePart) -> None:
-        """Store a part of a large checkpoint or file until its segment arrives."""
+        """Keep one part of a large checkpoint or file until the segment it belongs to arrives."""
         if isinstance(part, CheckpointPart):
             self._arrivals.receive(part, self.claims[part.run_key].epoch)
         else:
@@ -159,7 +159,10 @@ class BatchSegments:
         self._arrivals.close()
 
     def _write_warm_up(self, first: Segment) -> None:
-        """Write a follower's warm-up steps before its first segment, unless it restarted at 0."""
+        """Write the warm-up steps that a run has taken over, ahead of the run's first segment.
+
+        Nothing is written if the run has restarted at step 0.
+        """
         steps = self._borrowed_warm_ups.pop(first.run_key, None)
         if steps is not None and steps.next_step == first.first_step:
             written = self._context.writer.submit(self.claims[first.run_key], steps)

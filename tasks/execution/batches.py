@@ -2,9 +2,9 @@
 
 Every 10 seconds, `Adaptation` checks the memory usage, the CPU usage of other programs, and the
 ledger's speed. If a resource is scarce, it lowers the maximum number of batches in flight by one,
-and halves the maximum batch size. The third check in a row that finds no shortage undoes one such
-reduction, and so does each further check without a shortage. `schedule` decides which runs go into
-a batch.
+and halves the maximum batch size. After three checks in a row have found no shortage, one such
+reduction is undone. Each further check without a shortage undoes another. `schedule` decides which
+runs go into a batch.
 """
 
 from __future__ import annotations
@@ -20,7 +20,9 @@ from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS, ResourceUsage
 
 CHECK_SECONDS = 10.0
 LIMITS = AlertsConfig(memory_percent=80, cpu_percent=70, response_seconds=0.4)
-"""Thresholds for reducing the load. They are lower than those for alerts, so they act first.
+"""Thresholds for reducing the load.
+
+They are lower than the alert thresholds, so the load is reduced before an alert is raised.
 
 The CPU limit applies only to other programs.
 """
@@ -80,7 +82,7 @@ class Adaptation:
         """All adjustments, oldest first. `seconds` is the time since the simulation began."""
 
     def allow(self, in_flight: int) -> None:
-        """Set how many batches the executor can accept, which changes with a cluster's size."""
+        """Set how many batches the executor accepts. This number changes with a cluster's size."""
         if self.in_flight == self._max_in_flight:
             self.in_flight = in_flight
         self._max_in_flight = in_flight

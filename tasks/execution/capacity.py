@@ -15,7 +15,7 @@ from quorumlab.sim_core.system.machine.operating_system import (
 )
 
 MAX_ESTIMATES = 8
-"""Memory is estimated for this many of the largest configurations."""
+"""The maximum number of configurations whose memory is estimated. The largest are chosen."""
 
 
 def refuse_what_does_not_fit(

@@ -1,15 +1,15 @@
 """Check that a run gives the same results from a saved warm-up as it does from step 0.
 
 A checkpoint is a copy of live objects, and it is impossible to list all the state that such a copy
-can lose. The result is therefore checked instead. The *witness* is a run of the experiment that was
-simulated from step 0 without interruption, so its stored result does not depend on any copy.
-`check_warm_up` sends the witness to a worker twice:
+can lose. This module therefore checks the results of a run, instead of the copy itself. The
+*witness* is a run of the experiment that was simulated from step 0 without interruption, so its
+stored result does not depend on any copy. `check_warm_up` sends the witness to a worker twice:
 
-1. The witness starts from the saved warm-up, exactly as a follower does. All its steps, results and
-   tables must equal the stored ones.
+1. The witness starts from the saved warm-up, exactly as any run that shares the warm-up does. All
+   its steps, results and tables must equal the stored ones.
 2. The witness starts from the warm-up again, but without its intervention. If the results stay the
-   same, the witness's policy has no effect. The first comparison is then weak evidence that the
-   warm-up is valid for policies that do have an effect.
+   same, the witness's policy (its intervention) has no effect. The first comparison is then weak
+   evidence that the warm-up is valid for policies that do have an effect.
 
 For example, a model keeps a list of baseline prices, and in the copy this list has wrongly become
 linked to the current prices. A price cap of 2,000 changes no price, so the repeated run agrees with
@@ -47,7 +47,7 @@ from quorumlab.tasks.execution.warm_up_verdict import DIFFERS, UNCHECKED, Findin
 
 LOG = logging.getLogger("quorumlab.runs")
 NOTE_SECONDS = 5.0
-"""A check that takes longer than this is announced, because it shows no progress."""
+"""If a check takes longer than this, the user gets a note, since a check shows no progress."""
 CHECKING = "checking the saved warm-up: one run is repeated from it, before other runs start there"
 
 

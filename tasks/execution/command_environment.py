@@ -2,9 +2,10 @@
 
     python -I command_environment.py SOCKET [ARGUMENTS OF PYTHON]
 
-Environment variables may hold secrets, and Ray displays, logs and distributes a runtime
-environment. Ray therefore gets only the path of a private Unix socket, which no other machine can
-reach. The worker reads the environment from that socket. Each Ray worker serves only one command.
+Environment variables may hold secrets. Passing them in Ray's `runtime_env` would be unsafe, because
+Ray displays, logs and distributes the contents of `runtime_env`. Ray therefore gets only the path
+of a private Unix socket, which no other machine can reach. The worker reads the environment from
+that socket. Each Ray worker serves only one command.
 
 This file imports only the standard library, because it also runs as a script.
 """
@@ -28,14 +29,17 @@ from typing import Any
 SOCKET = "QUORUMLAB_COMMAND_SOCKET"
 MACHINE = "QUORUMLAB_COMMAND_MACHINE"
 RAYS_OWN = ("RAY_", "__RAY_", "SPT_NOENV")
-"""Prefixes of the variables that a worker keeps, unless the command overrides them."""
+"""Prefixes of Ray's environment variables. A worker keeps these unless the command sets them."""
 CONNECTION = ("RAY_AUTH_", "RAY_ADDRESS", "RAY_JOB_", "RAY_NODE_", "RAY_RAYLET_", "__RAY_")
 """Prefixes of the variables that tie a process to one Ray instance.
 
 A worker never takes these variables from the command.
 """
 LIMITS = ("RLIMIT_STACK", "RLIMIT_CORE", "RLIMIT_FSIZE", "RLIMIT_CPU", "RLIMIT_DATA", "RLIMIT_AS")
-"""The `ulimit` limits that are passed on to a model. Ray's limit on open files is kept."""
+"""The `ulimit` limits that are passed on to a model.
+
+The limit on open files stays as Ray set it.
+"""
 
 
 def offer(path: Path, variables: Mapping[str, str], nice: int) -> None:
@@ -93,7 +97,7 @@ def for_a_cluster(path: Path, variables: Mapping[str, str]) -> dict[str, Any]:
 
 
 def adopt_on_node() -> None:
-    """In a new cluster worker, adopt the command's environment if both run on the same machine."""
+    """In a new cluster worker, adopt the command's environment if the command is on this host."""
     path = Path(os.environ[SOCKET])
     if os.environ[MACHINE] != _machine_id() or not os.access(path, os.W_OK):
         return

@@ -22,7 +22,8 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -
         ledger: The workspace's ledger.
         claim: This command's claim on the run.
         segment: The segment that carries the files.
-        sender: The attempt and epoch under which the parts of large files were received.
+        sender: The attempt and claim number (epoch) under which the parts of large files were
+            received.
 
     Raises:
         FileWriteError: the workspace cannot be written.
@@ -58,7 +59,9 @@ def delivering(
 
 
 def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: bool = True) -> None:
-    """Deliver the pending outputs of an experiment's finished runs, by point and replicate.
+    """Deliver the pending outputs of an experiment's finished runs.
+
+    The runs are handled in order of point, and then of replicate.
 
     Args:
         ledger: The workspace's ledger.

@@ -1,15 +1,16 @@
 """Abandon an experiment whose first runs all fail with the same error.
 
-A mistake in the model would otherwise fail each of 10,000 runs. If all runs of the first batch
-fail, and their errors have the same first line, only the first replicates of each point stay in the
-schedule. As soon as any run succeeds or fails with a different error, the removed runs return to
-the schedule. Otherwise they remain in the state `planned`.
+Without this check, a mistake in the model could make 10,000 runs fail one after the other. If all
+runs of the first batch fail, and their errors have the same first line, only the first replicates
+of each point stay in the schedule. As soon as any run succeeds or fails with a different error, the
+removed runs return to the schedule. If that never happens, the removed runs remain in the state
+`planned`.
 
-`simulate` in `tasks/simulate.py` enables this for a round if both of these conditions hold:
+`simulate` in `tasks/simulate.py` enables this check for a round if both of these conditions hold:
 
-- No run of the round has begun or has a result. If the user repeats the command, it therefore tries
-  all runs. If the repeated command stopped early too, the same first runs would fail again, and the
-  user could never reach the other runs.
+- No run of the round has begun or has a result. A repeated command therefore tries all runs. If the
+  repeated command stopped early too, the same first runs would fail again, and the user could never
+  reach the other runs.
 - The study does not choose the parameter values itself (`Traits.explores`). A search or a
   calibration expects the model to fail for some values, so failures at its first points say nothing
   about later points.
@@ -24,7 +25,10 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.schedule import Schedule
 
 FIRST_RUNS = 10
-"""How many replicates of the first point must fail. Fewer failures could be due to the seeds."""
+"""How many replicates of the first point must fail before the experiment is abandoned.
+
+Fewer failures could be due to the seeds.
+"""
 
 
 class EarlyFailure:

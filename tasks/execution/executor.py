@@ -49,7 +49,7 @@ class Executor(ABC):
         return {}
 
     def show_demand(self, count: Callable[[], int]) -> None:  # noqa: B027 - only a cluster can grow
-        """Report the demand for more workers.
+        """Tell the executor how many batches are waiting, so that it can request more workers.
 
         Args:
             count: Returns how many batches are waiting, not counting those in flight.

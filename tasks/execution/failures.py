@@ -1,4 +1,4 @@
-"""Report failed runs as they fail, with the point, the error and a command for debugging."""
+"""Report run failures as they occur, with the point, the error and a command for debugging."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ class Failures:
         self._lock = threading.Lock()
 
     def tell(self, spec: RunSpec, error: str, log: Log) -> None:
-        """Report a run's error to `log` and to the listener, unless it was already reported."""
+        """Report a run's error to `log` and to the session's listener.
+
+        Do nothing if the same error was already reported, or if `MAX_TOLD` errors have been.
+        """
         session = self._session
         first_line = error.partition("\n")[0]
         with self._lock:

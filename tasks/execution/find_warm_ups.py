@@ -33,7 +33,7 @@ NOT_USED = "the warm-up of run %s is not used: %s"
 
 
 class _Leader(NamedTuple):
-    """An attempt that has a checkpoint within its warm-up."""
+    """An attempt of a run that has saved a checkpoint during its warm-up."""
 
     run: int
     run_key: str
@@ -43,7 +43,7 @@ class _Leader(NamedTuple):
 
 
 class WarmUps:
-    """An index of the attempts with a checkpoint from which other runs can start.
+    """An index of the attempts that have saved a checkpoint from which other runs can start.
 
     Batches use the index from their threads. The ledger has no column that identifies a warm-up, so
     the ledger is read once, and batches add the checkpoints that they store later.
@@ -54,7 +54,7 @@ class WarmUps:
         self._session = session
         self._model = StoredWarmUps.of(model)
         self._leaders = defaultdict[str, dict[int, _Leader]](dict)
-        """The leaders, by the hash of the warm-up's settings, seed and replicate."""
+        """The attempts with a saved warm-up, by the hash of its settings, seed and replicate."""
         self.resumable: set[str] = set()
         """The keys of the runs that had a checkpoint before this round, for any horizon.
         """
@@ -120,7 +120,11 @@ class WarmUps:
     def _usable_checkpoints(
         self, spec: RunSpec, *, may_be_its_own: bool
     ) -> Iterator[tuple[_Leader, Checkpoint, Arrays]]:
-        """Yield the intact checkpoints that the model accepts, each with its leader and state."""
+        """Yield the intact checkpoints that the model accepts.
+
+        Each item holds the attempt that saved the checkpoint, the checkpoint, and the model's
+        state.
+        """
         for leader, place, is_same_version in self._candidates(spec):
             key = leader.run_key
             if key == spec.run_key and not may_be_its_own:
@@ -142,7 +146,7 @@ class WarmUps:
     def _candidates(self, spec: RunSpec) -> Iterator[tuple[_Leader, Stored, bool]]:
         """Yield the checkpoints within a run's warm-up, latest step first.
 
-        For equal steps, checkpoints from the same model version as the run come first.
+        Among checkpoints at the same step, those from the same model version as the run come first.
         """
         settings, end, version = self._model.warm_up_of(spec.identity)
         last = spec.steps - 1  # a run must simulate at least one step itself to get its results

@@ -7,15 +7,15 @@ another command, or delivered to the user's folder.
 
 For example, with `intervention.tax=0,0.01,0.05` and five seeds:
 
-1. The five leaders start at step 0. They use the tax 0.01, because the first policy of a sweep is
-   often the control. This module holds back their followers.
+1. The five leaders start at step 0. They use the second tax, 0.01, because the first policy of a
+   sweep is often a control that has no effect. This module holds back their followers.
 2. The first leader that completes all its steps becomes the *witness*: the run that the check
    repeats. The check runs in parallel with the other leaders. If the model ends its runs early, as
    an epidemic model does, the longest run becomes the witness.
 3. If the check confirms the warm-up, the followers start from the warm-up. If the check finds a
    difference, they start at step 0, with a warning that gives the reason.
 
-If there is no leader, because an earlier experiment has stored the warm-ups, one follower is
+If an earlier experiment has stored the warm-ups, there is no leader. In that case, one follower is
 simulated from step 0 to serve as the witness. If the witness's policy had no effect, a follower
 with a different policy is simulated from step 0 as the next witness. The other followers keep
 waiting, even those with the policy that had no effect, because that policy may have an effect with
@@ -29,7 +29,8 @@ may affect the results only many steps later.
 Runs that would resume from their own checkpoints are held back too, because a checkpoint is the
 same kind of copy as a saved warm-up. One of these runs may have to restart at step 0 to serve as
 the witness. If a command has ended before its witness finished, the next command lets these runs
-resume. Otherwise a time limit that is shorter than one run would prevent all progress.
+resume. Without this exception, a command whose time limit is shorter than one run would never make
+progress.
 
 The verdict is stored in the workspace. A confirmation applies to the experiment, so resuming the
 experiment does not repeat the check. If the check finds a difference, the verdict applies to this
@@ -64,15 +65,15 @@ MOST_TRIES = 3
 Each check may take as long as a whole run, while the other followers wait.
 """
 ENOUGH_ENDED = 10
-"""How many runs to wait for if the model ends all runs early. The longest becomes the witness.
+"""How many runs to wait for if the model ends all runs early.
 
-The followers wait until these runs have ended.
+The followers wait until these runs have ended. The longest of these runs becomes the witness.
 """
 NO_WITNESS = (
     "the warm-up is not shared, because it could not be checked: the runs that were tried showed no "
     "effect of their policy, or did not end"
 )
-"""This is a note instead of a warning, because not sharing the warm-up only costs time."""
+"""This message is a note, not a warning, because not sharing the warm-up only costs time."""
 
 
 class _Reach(NamedTuple):
@@ -114,7 +115,10 @@ class _Trust:
     refusal: Verdict | None = None
     n_tries: int = 0
     agreed: set[str] = field(default_factory=set)
-    """The policies that had no effect in a check, although the repeated run matched."""
+    """The policies whose check was inconclusive.
+
+    The repeated run matched the stored run, but the policy had no effect.
+    """
     held: list[RunSpec] = field(default_factory=list)
     expected: dict[str, RunSpec] = field(default_factory=dict)
     """The runs that were released to start at step 0 and have not ended yet, by run key."""
@@ -143,7 +147,7 @@ class _Trust:
         return any(confirmed.covers(reach) for confirmed in self.confirmed)
 
     def is_untried(self, spec: RunSpec) -> bool:
-        """Return whether a check with this run could show something new."""
+        """Return whether a check with this run as the witness could show something new."""
         return not self.is_decided(spec) and not (self.agreed and _policy_key(spec) in self.agreed)
 
     def farthest(self, specs: Iterable[RunSpec]) -> _Reach:
@@ -239,11 +243,13 @@ class Followers:
                     trust.witnesses.append(_Ended(spec, row.details.get(LENGTH, spec.steps)))
 
     def released(self, *, is_idle: bool) -> list[RunSpec]:
-        """Return the held runs that can start now, either after a verdict or as a witness.
+        """Return the held runs that can start now.
+
+        A run is released either because a check has reached a verdict, or to become a witness.
 
         Args:
-            is_idle: Whether no run is executing or waiting for a worker. In that case no witness
-                will arrive unless a run is released.
+            is_idle: Whether no run is executing or waiting for a worker. In that case no run can
+                become a witness unless a held run is released.
         """
         released = []
         while self._verdicts:
@@ -269,7 +275,7 @@ class Followers:
         return None
 
     def begin_check(self, witness: RunSpec) -> None:
-        """Record that a batch is checking this witness."""
+        """Record that a batch has begun to check the warm-up with this witness."""
         trust = self._trust_of(witness)
         trust.witnesses = [
             candidate for candidate in trust.witnesses if candidate.spec is not witness

@@ -2,8 +2,8 @@
 
 `sim_core/runs/watch.py` explains these heartbeats. A worker process can send from any thread, so it
 simulates in its main thread and sends heartbeats from a second thread (`sending_heartbeats`). A Ray
-task and the inline executor can only yield their items, so there the simulation runs in the second
-thread (`simulate_with_heartbeats`).
+task and the inline executor can pass on results only by yielding them, so in those two cases the
+simulation runs in the second thread (`simulate_with_heartbeats`).
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def watch_of(jobs: Sequence[Job]) -> Watch:
 
 @contextmanager
 def sending_heartbeats(watch: Watch, send: Callable[[Heartbeat], None]) -> Iterator[None]:
-    """Send heartbeats from another thread while the block simulates."""
+    """Send heartbeats from another thread while the `with` block runs the simulation."""
     ended = threading.Event()
 
     def beat() -> None:
@@ -60,9 +60,9 @@ def simulate_with_heartbeats(
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,
 ) -> Iterator[Item]:
-    """Simulate jobs, and yield their items interleaved with heartbeats.
+    """Simulate jobs, and yield their results interleaved with heartbeats.
 
-    A second thread computes each item when the caller requests it.
+    A second thread computes each result when the caller requests it.
 
     Args:
         jobs: The runs, each with the checkpoint from which it starts, if any.

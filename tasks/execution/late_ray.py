@@ -1,12 +1,12 @@
-"""Start a sweep in worker processes, and move to the Ray of `quorumlab up` only if it pays off.
+"""Start a sweep in worker processes, and move it to Ray only if that pays off.
 
-That Ray instance lets the experiments of a workspace share the CPUs. However, connecting to it
-takes seconds, and each Ray worker imports the model's libraries separately, which can take longer
-than a small sweep. The duration of a sweep is not known in advance. An experiment that is alone in
-its workspace therefore starts immediately, in forks of the driver. It moves to Ray as soon as
-another experiment needs the CPUs too. It also moves once it has run for so long that the time
-needed to connect is small in comparison. Batches that have already started stay in their worker
-processes.
+The Ray instance that `quorumlab up` starts lets the experiments of a workspace share the CPUs.
+However, connecting to it takes seconds, and each Ray worker imports the model's libraries
+separately, which can take longer than a small sweep. The duration of a sweep is not known in
+advance. If no other experiment is simulating in the workspace, an experiment therefore starts
+immediately, in forks of the driver. The experiment moves to Ray as soon as another experiment needs
+the CPUs too. It also moves once it has run for so long that the time needed to connect is small in
+comparison. Batches that have already started stay in their worker processes.
 
 For example, a sweep of 75 quick runs never connects to Ray. A sweep that takes an hour connects
 after half a minute.

@@ -6,8 +6,8 @@ therefore chooses as follows:
 - Without `quorumlab up`, it uses worker processes. It starts a private Ray instance only for
   simulations that have at least `AUTO_MIN_NODES` agents or are split into partitions.
 - With `up`, it uses the Ray instance that `up` keeps running, on which experiments share the CPUs.
-  A small simulation that is alone in the workspace starts in worker processes, and connects to that
-  Ray instance only later (`late_ray`).
+  If no other experiment is simulating in the workspace, a small simulation starts in worker
+  processes, and connects to that Ray instance only later (`late_ray`).
 - If the chosen Ray instance does not work, it warns and falls back to worker processes.
 
 There is no fallback for an executor that the user has chosen explicitly. In `min_nodes`, a *node*
@@ -36,7 +36,7 @@ from quorumlab.tasks.monitoring.logs import LogTarget
 LOG = logging.getLogger("quorumlab.experiment")
 NO_SHARED_RAY = "the Ray of quorumlab up cannot be used"
 AUTO_MIN_NODES = 1_000
-"""Smaller simulations are often finished before Ray has started."""
+"""Simulations with fewer agents than this often finish in less time than Ray needs to start."""
 
 
 @contextmanager
@@ -60,7 +60,8 @@ def open_executor(
         warn: Called with warnings, for example when `executor=auto` falls back to worker processes
             because Ray does not work.
         needs: The resources and environment that the runs require.
-        workspace: `executor=auto` prefers the Ray instance that `up` runs for this workspace.
+        workspace: The workspace folder. If `quorumlab up` runs a Ray instance for this workspace,
+            `executor=auto` prefers that instance.
         is_alone: Returns whether no other experiment is simulating in the workspace. If so, a small
             simulation connects to that Ray instance only later.
 

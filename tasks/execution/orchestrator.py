@@ -44,13 +44,13 @@ class Orchestrator:
         return self._threads.submit(simulate_batch, batch, context, self.log)
 
     def show_progress(self, done_steps: int, total_steps: int) -> None:
-        """Report the number of committed steps, in addition to the terminal's display."""
+        """Report the number of committed steps somewhere other than the terminal."""
 
     def show_activity(self, activity: Activity, n_failed: int) -> None:
         """Report which runs are executing and how many are waiting, like `quorumlab status`."""
 
     def show_results(self, outcome: Outcome) -> None:
-        """Report the results, in addition to the terminal's display."""
+        """Report the results somewhere other than the terminal."""
 
     def close(self) -> None:
         """Release the threads once no batch is running."""

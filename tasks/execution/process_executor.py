@@ -105,7 +105,10 @@ _spares: ContextVar[_Spares] = ContextVar("spares")
 
 @contextlib.contextmanager
 def spare_workers() -> Iterator[Callable[[Sequence[Preparation]], None]]:
-    """Yield a function that starts workers in advance for the next experiment in this block."""
+    """Yield a function that starts workers in advance.
+
+    The next experiment that runs inside the `with` block uses these workers.
+    """
     spares = _Spares()
     token = _spares.set(spares)
     try:
@@ -149,7 +152,7 @@ class ProcessExecutor(WatchedExecutor):
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()
         self._free = queue.LifoQueue[Worker | None]()
-        """Idle workers, most recently used first. None is a slot for a new worker."""
+        """Idle workers, most recently used first. A `None` entry is a slot for a new worker."""
         try:
             for _ in range(n_workers):
                 self._free.put(self._start())

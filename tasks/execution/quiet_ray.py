@@ -23,7 +23,10 @@ from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.system.machine.operating_system import MAX_SOCKET_PATH
 
 MAX_TMPDIR = MAX_SOCKET_PATH - 68
-"""Ray adds up to 68 bytes for the paths of its sockets."""
+"""The maximum length of the temporary folder's path.
+
+Ray appends at most 68 bytes to this path to form the paths of its sockets.
+"""
 API_SERVER = "dashboard"
 """Ray's name for the process type of the API server."""
 RELIED_ON = (
@@ -72,11 +75,13 @@ def folder_for_sockets(more_bytes: int = 0) -> str:
 
 @contextmanager
 def quiet_ray() -> Iterator[None]:
-    """Make a head node that starts in this block quiet, unless the user has enabled statistics.
+    """Keep any head node that starts in this block from contacting servers outside the cluster.
 
-    Only the API server gets a different home folder; this process and the workers keep theirs. Ray
-    has no setting for this, so the private function with which Ray starts processes is wrapped.
-    This imports Ray.
+    This does not apply if the user has enabled Ray's usage statistics.
+
+    Ray's API server is given a different home folder, while this process and the workers keep
+    theirs. Ray has no setting for this, so quorumlab wraps the private function with which Ray
+    starts processes. Calling `quiet_ray` imports Ray.
 
     Raises:
         ServiceUnavailable: this version of Ray has changed the internals that the wrapper needs.
@@ -126,7 +131,8 @@ def _check_ray_internals() -> None:
 def messages_to(log: logging.Logger) -> Iterator[None]:
     """Log the messages that Ray would print in this block, such as a dead node's state dump.
 
-    `log_to_driver=False` does not cover these messages, so this replaces Ray's private function.
+    `log_to_driver=False` does not cover these messages, so quorumlab replaces the private function
+    with which Ray prints them.
     """
     import ray._private.worker
 

@@ -71,8 +71,8 @@ class RayCalls:
     def call(self, function: Callable[[], Result]) -> Result:
         """Call a function that uses Ray, and return its result.
 
-        Such a function must run in the connected process. Elsewhere, it would start a new Ray
-        instance.
+        Such a function must run in the process that is connected to Ray. In any other process, the
+        function would start a new Ray instance.
         """
         with self._translating_errors():
             return function()
@@ -80,7 +80,7 @@ class RayCalls:
     def within(
         self, manager: Callable[[], AbstractContextManager[Result]]
     ) -> AbstractContextManager[Result]:
-        """Return the context manager that `manager` creates, which may use Ray."""
+        """Call `manager` to create a context manager that may use Ray, and return the result."""
         return manager()
 
     def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:

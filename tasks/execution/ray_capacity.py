@@ -1,4 +1,4 @@
-"""Check whether a Ray cluster has a node that is large enough for a run, and wait for one."""
+"""Check whether a Ray cluster has a node that is large enough for a run. If not, wait for one."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.system.machine.operating_system import MIB
 
 GROWTH_SECONDS = 1_800.0
-"""Default time to wait for a cluster that may grow."""
+"""The default time to wait for a large enough node, if the cluster may grow."""
 AUTOSCALED = "ray.io/node-group"
 """Label of the nodes of a cluster with an autoscaler."""
 Nodes = Sequence[Mapping[str, Any]]

@@ -16,8 +16,9 @@ A batch goes through these steps:
    pending, `ray_capacity` checks that some node is large enough, because Ray itself would wait
    indefinitely.
 2. On a cluster, the worker first checks that its node has the same code and data as the driver
-   (`ray_worker`). A node that differs gets no more work (`ray_nodes`), and the batch is submitted
-   again. If the node only lacks libraries, Ray first installs the model's `requirements`.
+   (`ray_worker`). If the node's code or data differ, the node gets no more work (`ray_nodes`), and
+   the batch is submitted again. If the node only lacks libraries, Ray first installs the model's
+   `requirements`.
 3. The worker streams its segments back. Nodes need no access to the workspace: checkpoints are sent
    with the task, or through `ray_relay` if they are large.
 
@@ -158,7 +159,7 @@ class RayExecutor(WatchedExecutor):
         self._installs = False
         """Whether tasks install the model's requirements.
 
-        Installing takes minutes, so this is only enabled after a node has lacked a library.
+        Installing takes minutes, so this is enabled only once a library is found missing on a node.
         """
         self._seen = set[WorkerId]()
         self._last_resources = _resources(self._needs)
@@ -178,7 +179,10 @@ class RayExecutor(WatchedExecutor):
         return max(1, n_runs) + 1
 
     def show_demand(self, count: Callable[[], int]) -> None:
-        """Report the waiting batches to a cluster's autoscaler, within `executor.num_cpus`."""
+        """Report the waiting batches to a cluster's autoscaler.
+
+        If `executor.num_cpus` is set, report only as many batches as that limit leaves room for.
+        """
         if self._is_local or self._config.max_in_flight:
             # With `max_in_flight`, the autoscaler already sees all batches that may be in flight.
             return
@@ -304,7 +308,10 @@ class RayExecutor(WatchedExecutor):
             raise
 
     def _with_remote_stack(self, item: Item) -> Item:
-        """Make a remote heartbeat fetch its stack through the process that is connected to Ray."""
+        """Make a remote worker's heartbeat fetch the worker's stack trace through Ray.
+
+        The request goes through the process that is connected to Ray.
+        """
         if not isinstance(item, Heartbeat):
             return item
         return replace(

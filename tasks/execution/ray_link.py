@@ -1,8 +1,9 @@
 """Connect to a Ray instance that outlives this command, via the child `ray_link_process`.
 
-Ray terminates a connected process when the head or the process's node dies, and it reads its token
-only once per process. With a child process in between, a command can report what has happened, and
-a notebook survives and can connect to another Ray instance afterwards.
+Ray terminates a connected process if the head node dies, or if the node on which that process runs
+dies. Also, Ray reads its authentication token only once per process. With a child process in
+between, a command can report what has happened, and a notebook survives and can connect to another
+Ray instance afterwards.
 
     driver: RayLink  <- Unix socket ->  child: RayCalls  <- Ray ->  workers
 
@@ -52,7 +53,10 @@ LOG = logging.getLogger("quorumlab.experiment")
 
 
 class RayLink:
-    """A proxy with the methods of `RayCalls`. They raise `ServiceLost` after the child exits."""
+    """A proxy for the `RayCalls` object in the child process.
+
+    Once the child has exited, the proxy's methods raise `ServiceLost`.
+    """
 
     def __init__(self, environment: Mapping[str, str], name: str) -> None:
         """Start the child process, which exits together with this process.
@@ -125,14 +129,14 @@ class RayLink:
             _receive_reply(call)
 
     def call(self, function: Callable[[], Result]) -> Result:
-        """Call a function that uses Ray in the child process, and return its result."""
+        """In the child process, call a function that uses Ray. Return the function's result."""
         with self._calling("call", function) as call:
             result: Result = _receive_reply(call)
             return result
 
     @contextmanager
     def within(self, manager: Callable[[], AbstractContextManager[Result]]) -> Iterator[Result]:
-        """Enter a context manager that uses Ray in the child process, and yield its value.
+        """In the child process, enter a context manager that uses Ray. Yield the manager's value.
 
         The child stays in the context for the duration of the block.
         """

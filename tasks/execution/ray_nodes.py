@@ -15,7 +15,7 @@ TEMPORARY = "quorumlab/temporary"
 
 
 class UsableNodes:
-    """Excludes nodes that differ from the driver's host, and warns about lost nodes.
+    """Excludes nodes whose code or data differ from the driver's, and warns about lost nodes.
 
     Thread-safe.
     """
@@ -31,7 +31,7 @@ class UsableNodes:
         self._lock = threading.RLock()
 
     def __call__(self) -> Nodes:
-        """Return the nodes that were not refused, including dead nodes."""
+        """Return all nodes, including dead nodes, except those that `refuse` has excluded."""
         with self._lock:
             nodes = [node for node in self._list_nodes() if node["NodeID"] not in self._refused]
             for node in (n for n in nodes if n["NodeID"] in self._living and not n["Alive"]):

@@ -1,11 +1,12 @@
 """Send large checkpoints to a node that has no access to the workspace, so that runs can resume.
 
 A large checkpoint may not fit into Ray's object store, so it cannot be sent with the task (see
-`sim_core/runs/large_states.py`). A task cannot call the driver either. The two therefore
-communicate through a small actor, the *relay*:
+`sim_core/runs/large_states.py`). A task cannot call the driver either. The task and the driver
+therefore communicate through a small actor, the *relay*:
 
 1. The task gets a proxy for the parts of each checkpoint. The proxy holds the relay's name.
-2. When a run begins, the task starts the relay on the task's node, and sends it the run key.
+2. When a run begins, the task starts the relay on the task's node, and sends the run key to the
+   relay.
 3. A thread on the driver's host finds the relay by name, and sends it the parts of that run's
    checkpoint. The relay buffers `PARTS_AHEAD` parts, so transferring a checkpoint of 1 GiB needs
    only a few MiB of memory.
@@ -39,7 +40,7 @@ After the last part, the second item is `END`, or None if the file has changed.
 
 @contextmanager
 def relayed(large: Mapping[str, Parts]) -> Iterator[dict[str, Parts]]:
-    """Yield proxies for the checkpoint parts, which any node can read during the block.
+    """Yield proxies through which any node can read the checkpoint parts during the block.
 
     Args:
         large: The parts of each large checkpoint, by run key.
@@ -145,7 +146,10 @@ def _send(name: str, large: Mapping[str, Parts], ended: threading.Event) -> None
 
 
 def _with_end_marker(parts: Parts) -> Iterator[bytes | None]:
-    """Yield the parts, then `END` if they match the signature, or None if they do not."""
+    """Yield the parts of a checkpoint, followed by an end marker.
+
+    The marker is `END` if the parts match the checkpoint's signature, and None if they do not.
+    """
     try:
         # A truncated file gives an empty part, which must not be mistaken for `END`.
         yield from filter(None, parts)

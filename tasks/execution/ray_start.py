@@ -28,7 +28,7 @@ LOCAL_SETTINGS = ON_LOOPBACK | {
     "RAY_preload_python_modules": "quorumlab.tasks.execution.ray_worker",
 }
 PACKAGE = Path(__file__).parents[2]
-"""Shipped to the workers of a cluster, so that they run the same code as the driver."""
+"""quorumlab's package folder. It is sent to cluster workers, so they run the driver's code."""
 NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]
 CONNECT_SECONDS = 10.0
 SHARED_SECONDS = 30.0

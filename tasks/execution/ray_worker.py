@@ -41,7 +41,7 @@ PACKED = "quorumlab_model_files"
 
 
 class UnfitNode(NamedTuple):
-    """A worker's only reply if its node cannot load the same model as the driver."""
+    """Sent by a worker instead of results if its node cannot load the same model as the driver."""
 
     node: str
     reason: str
@@ -73,13 +73,14 @@ def simulate_on_node(
 ) -> Iterator[WorkerId | UnfitNode | list[Item]]:
     """Yield this worker's ID, and then the jobs' results, grouped into lists.
 
-    The results are grouped because Ray takes milliseconds to transfer each object. If a network is
-    split into partitions, the additional partitions live in actors that exit when the run ends.
+    The results are grouped because Ray takes milliseconds to transfer each object. If the built-in
+    model's network is split into partitions, the additional partitions live in actors that exit
+    when the run ends.
 
     Args:
         jobs: The runs, each with the checkpoint from which it starts, if any.
-        planned_by: The driver's versions, from `program`. None on a local Ray instance, where the
-            node is not checked.
+        planned_by: The versions of the model and its libraries on the driver, as `program` returns
+            them. This is None on a local Ray instance, where the node is not checked.
         log: Where the worker writes its log.
         is_installed: Whether Ray has installed the model's requirements.
         variables: Environment variables to set in the worker.
@@ -109,7 +110,7 @@ def simulate_on_node(
 
 
 def _with_remote_stack(item: Item) -> Item:
-    """Make the stack in a heartbeat retrievable by a driver on another machine."""
+    """Allow a driver on another machine to fetch the stack trace that a heartbeat refers to."""
     if not isinstance(item, Heartbeat):
         return item
     import ray
@@ -152,7 +153,8 @@ def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:
 
     Args:
         jobs: The runs to check.
-        planned_by: The driver's versions, from `program`, for the error message.
+        planned_by: The versions of the model and its libraries on the driver, as `program` returns
+            them. They appear in the error message.
         me: This worker's ID.
 
     Raises:
@@ -180,7 +182,7 @@ def program(config: ModelSettings) -> str:
 def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
     """Group items into lists, so that items that arrive within `seconds` are sent together.
 
-    The files in one list are limited to a few MiB.
+    A list also ends once the files in its items add up to a few MiB.
 
     >>> list(gathered("abc", seconds=60)), list(gathered("abc", seconds=0))
     ([['a', 'b', 'c']], [['a'], ['b'], ['c']])

@@ -1,8 +1,9 @@
-"""Decide which kind of run gets free CPUs and memory, if points have different requirements.
+"""Decide which kind of run gets the available resources, if points have different requirements.
 
-Among the runs that fit, the largest start first, and smaller runs use the remaining resources. When
-a large run ends, the next large run therefore takes over its resources. Resources are never
-reserved for a large run, because a hung run could leave them idle indefinitely.
+The *kind* of a run is the number of CPUs and the amount of memory that it needs. Among the runs
+that fit, the largest start first, and smaller runs use the remaining resources. When a large run
+ends, the next large run therefore takes over its resources. Resources are never reserved for a
+large run, because a hung run could leave them idle indefinitely.
 """
 
 from __future__ import annotations
@@ -40,11 +41,11 @@ class Room:
         self._max_cpus = config.num_cpus or math.inf
 
     def next_kind(self, waiting: Sequence[RunKind], running: Collection[RunKind]) -> RunKind | None:
-        """Return the kind of run for the next batch, or None if no waiting kind fits now.
+        """Return the kind of run for the next batch, or None if no waiting run fits now.
 
-        Among kinds of equal size, the first is chosen. A run that is too large for this machine is
-        tried alone. A run that is too large for every node is passed to the executor, which waits
-        for a larger node or raises an error.
+        Among kinds of equal size, the first in `waiting` is chosen. A run that is too large for
+        this machine is tried alone. A run that is too large for every node is passed to the
+        executor, which waits for a larger node or raises an error.
 
         Args:
             waiting: The kinds of the waiting runs, in order of priority.

@@ -1,4 +1,4 @@
-"""The main loop of every study: execute a round, check its runs, and ask the method for the next.
+"""The main loop of every study: execute a round of runs, check them, and plan the next round.
 
 A sweep has one round. A search, a calibration or a stopping rule has many rounds, and its `Method`
 chooses each round from the results so far. `rounds` yields a plan, the stage `simulate` executes
@@ -41,12 +41,12 @@ def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = 
     """Check the metric names in the settings against the first results, before more runs start.
 
     An unknown name that is not an expression is accepted, because a later run may be the first to
-    report that metric. The exception is a name that resembles a known metric.
+    report that metric. However, a name that resembles a known metric is rejected as a misspelling.
 
     Args:
         session: The experiment's session.
-        asked_before: Ambiguous metrics that earlier commands have requested. They keep the meaning
-            that they have in the stored results.
+        asked_before: Ambiguous metrics, such as `max(heat)`, that earlier commands have requested.
+            They keep the meaning that they have in the stored results.
 
     Raises:
         ConfigurationError: a name is an expression over a series that does not exist, or looks like
@@ -89,7 +89,9 @@ def _kept_meanings(
 
 
 def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Iterator[Plan]:
-    """Yield the registered plan of each round. Execute each plan before requesting the next.
+    """Yield the plan of each round, after its runs have been registered in the ledger.
+
+    The caller must execute each plan before requesting the next one.
 
     Args:
         session: The experiment's session.
@@ -97,7 +99,7 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         n_executed: Returns how many runs this command has executed, to estimate the time left.
 
     Raises:
-        ConfigurationError: the settings name a metric that no run has. The runs are kept.
+        ConfigurationError: the settings name a metric that no run has reported. The runs are kept.
         OwnershipLost: the experiment has been deleted in the meantime.
         QuorumlabError: the method cannot continue.
     """
@@ -150,7 +152,10 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
 
 
 def _check_named_metrics(session: Session, so_far: History, asked_before: Collection[str]) -> None:
-    """Check the metric names in the settings. Only results reveal the metrics of a user's model."""
+    """Check the metric names in the settings against the results.
+
+    The metrics of a user's model are not known until some runs have results.
+    """
     if session.config.named_outcomes:
         expect_outcomes(session.ledger, so_far.records)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():

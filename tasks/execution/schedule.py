@@ -2,8 +2,8 @@
 
 Each batch costs the driver about a tenth of a second, so quick runs need large batches. However,
 one large batch at the end would leave the other workers idle. The duration of runs is not known in
-advance, and differs between points. The schedule therefore measures it (`Pace`), and forms each
-batch only when the batch can be submitted:
+advance, and differs between points. The schedule therefore measures the duration (`Pace`), and
+forms each batch only when the batch can be submitted:
 
 1. Points that have not been tried come first, with one replicate each.
 2. Points with long runs come next, so that no long run starts last. Points with runs of similar
@@ -14,8 +14,9 @@ batch only when the batch can be submitted:
    time.
 
 For example, 2 workers have 1,000 runs of 0.1 s left, which is 50 s for each worker. The next batch
-gets 25 s, or 250 runs, and the batch after that gets 187 runs. If the estimate proves too low, the
-worker returns the runs that are queued behind a slow run (`sim_core/runs/watch.py`).
+has a target duration of 25 s, which is 250 runs, and the batch after that gets 187 runs. If the
+estimate proves too low, the worker returns the runs that are queued behind a slow run
+(`sim_core/runs/watch.py`).
 
 A *unit* is a group of runs that is never split, provided that it fits into one batch. For a user's
 model, a unit is a single run. For the built-in model, it is a group of replicates that are
@@ -64,13 +65,16 @@ MAX_FOLLOWERS = 50
 Each of these runs is sent with a checkpoint of up to 4 MB.
 """
 LONG_SECONDS = 1.0
-"""Runs that are shorter than this are not sorted by their duration."""
+"""Runs that take less time than this are not sorted by their duration."""
 BATCHES_PER_WORKER = 8
-"""If replicates advance together, units are sized to give each worker about this many batches."""
+"""If replicates are simulated together, each worker should get about this many batches.
+
+The size of a `Unit` is chosen accordingly.
+"""
 GOOD_TOGETHER = 25
-"""Advancing replicates together saves much time up to this number of replicates."""
+"""Up to this group size, simulating replicates together saves a lot of time."""
 MAX_TOGETHER = 100
-"""Advancing more than this number of replicates together saves no further time."""
+"""Beyond this group size, simulating replicates together saves no further time."""
 
 Unit = list[RunSpec]
 """Runs that benefit from being in the same batch."""
@@ -110,7 +114,7 @@ class _Point:
     """The units that are next in line. There is at least one as long as any run waits."""
     runs: Sequence[RunSpec] = ()
     later: range = range(0)
-    """The indices in `runs` of the runs that wait behind the units."""
+    """The waiting runs that are not in a unit yet, as indices into `runs`."""
     n_steps: int = 0
     n_taken: int = 0
     """The number of units that have been put into batches."""
@@ -129,8 +133,8 @@ class _Point:
     def rank(self) -> tuple[bool, int, int, int]:
         """The point's sort key in the schedule.
 
-        Untried points and leaders come first, followed by points with long runs. The remaining
-        points take turns.
+        Untried points come first, together with points whose warm-ups other runs are waiting for.
+        Points with long runs come next. The remaining points take turns.
         """
         length = int(self.run_seconds / LONG_SECONDS).bit_length()
         return self.n_taken > 0 and not self.leads, -length, self.n_taken, self.index
@@ -228,7 +232,8 @@ class Schedule:
     def _add_waves(self, waves: list[list[RunSpec]]) -> None:
         """Schedule the first wave of runs, and hold back the later waves.
 
-        The later waves wait until `release` is called for the last run of the first wave.
+        Runs with a common warm-up are split into *waves*, which start one after the other. The
+        later waves wait until `release` is called for the last run of the first wave.
         """
         first, *later = waves
         if later:
@@ -247,7 +252,8 @@ class Schedule:
         """Schedule the runs that are waiting for the given leaders.
 
         Args:
-            leaders: The run keys of the leaders. By default, all leaders.
+            leaders: The keys of the runs whose warm-ups other runs are waiting for. By default, all
+                such runs.
         """
         for key in list(self._held) if leaders is None else leaders:
             if later := self._held.pop(key, None):
@@ -270,7 +276,7 @@ class Schedule:
         return self._points[spec.point]
 
     def _fill_next_unit(self, point: _Point) -> None:
-        """Form a unit from a point's next runs, if the point has no unit."""
+        """Group a point's next runs into a `Unit`, unless the point already has a unit waiting."""
         if point.later and not point.units:
             point.units.append(point.unit_of(point.later[: self._unit_runs]))
             point.later = point.later[self._unit_runs :]
@@ -388,7 +394,7 @@ class Schedule:
 
         The check is due once the point's runs have been measured to take less than `LONG_SECONDS`,
         and every point of this kind has had its first replicate put into a batch. If that never
-        happens, `take` marks the last run that it schedules instead, because that run is among the
+        happens, `take` instead marks the last run that it schedules, because that run is among the
         shortest.
         """
         point = self._points.get(self._seed_check_point or "")
@@ -453,7 +459,7 @@ def has_warm_ups(points: Sequence[Sequence[RunSpec]]) -> bool:
 
 
 def _unit_runs(points: Sequence[Sequence[RunSpec]], n_workers: int) -> int:
-    """Return how many replicates should advance together, so that workers get equal shares."""
+    """Return how many replicates to simulate together, so that workers get equal shares of work."""
     firsts = [runs[0] for runs in points]
     together = min(GOOD_TOGETHER, *(Sizing.of(spec.model).together(spec.config) for spec in firsts))
     if together == 1:

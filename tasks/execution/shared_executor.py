@@ -75,7 +75,8 @@ class SharedExecutor(RayExecutor):
     ) -> Generator[Any, None, None]:
         """Run a task within this command's CPU limit.
 
-        A run that requests more than is available is tried with all available resources.
+        If a run requests more resources than are available, it is tried with all that are
+        available.
         """
         options = options | {
             name: min(options[name], limit) for name, limit in self._max_resources.items()

@@ -18,7 +18,8 @@ RAY_LOGIN_FILE = "ray.token"
 SPARE_WATCHER = {"RAY_kill_child_processes_on_worker_exit": "0"}
 """Stops Ray from killing a worker's child processes.
 
-One of these children is the watcher, which must survive in order to stop the model's processes.
+One of these children is the *watcher*, a process that cleans up after the model. The watcher must
+survive in order to stop the model's processes.
 """
 ON_LOOPBACK = SPARE_WATCHER | {
     # Use 127.0.0.1, on Linux too. Other addresses change with Wi-Fi and VPNs.

@@ -1,9 +1,9 @@
 """Once all other runs are submitted, wait for those that another command is simulating.
 
-Two experiments that run at the same time may have runs in common. The command that claims such a
-run first simulates it. The second command polls the ledger, and reuses the result. If the first
-command dies, or the run fails there, the run becomes free again and returns to the schedule of the
-second command.
+Two experiments that run at the same time may have runs in common. Such a run is simulated by
+whichever command claims it first. The second command polls the ledger, and reuses the result. If
+the first command dies, or the run fails in that command, the run becomes free again and returns to
+the schedule of the second command.
 """
 
 from __future__ import annotations

@@ -6,20 +6,21 @@ This code runs in a thread of the driver. One *try* has these steps:
    from the batch.
 2. Find where each run starts: at its newest intact and signed checkpoint, otherwise after the
    warm-up of another run, otherwise at step 0. If the run's attempt has stored steps beyond that
-   point, the run gets a new attempt.
+   starting step, the run gets a new attempt.
 3. Send the runs to a worker, and store the segments that come back (`batch_segments`).
 
 If the model raises an exception, that run fails, and this command does not retry it. If a worker
 *dies*, it reports nothing, and the cause may be any of its runs or none of them. The unfinished
-runs are therefore retried *one by one*, each from its last checkpoint. A run fails if it is
-executed alone, and its worker dies `limits.attempts` times in a row without the run making
+runs are therefore retried *one by one*, each from its last checkpoint. While a run is executed
+alone, it fails once its worker has died `limits.attempts` times in a row without the run making
 progress. The ledger stores this count as `Claim.tries`.
 
 For example, run 3 in a batch of five always crashes its worker. Runs 1 and 2 are already committed
-by then. Run 3 is tried alone three times, and fails. Runs 4 and 5 then finish. If the worker was
-only killed once from outside, all five runs finish. If a whole *command* was killed, any of its
-runs may have been the cause too. A batch that contains such runs therefore also executes its runs
-one by one.
+by then. Run 3 is tried alone three times, and fails. Runs 4 and 5 then finish. If instead another
+program kills the worker just once, all five runs finish.
+
+If a whole *command* was killed, any of the runs that it was executing may have been the cause too.
+A later batch that contains such runs therefore also executes its runs one by one.
 
 The thread also acts on the worker's heartbeats. Runs that are queued behind a slow run return to
 the schedule. If a run is stuck in one step beyond its time limit, the run fails and its worker is
@@ -75,7 +76,7 @@ COMPILING = (
 
 
 def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, Execution]:
-    """Execute a batch's runs, commit their segments, and return each run's execution by key.
+    """Execute a batch's runs, commit their segments, and return an `Execution` for each run key.
 
     Runs that another command has finished or is simulating go to `context.shared`, and runs that
     the worker has returned go to `context.returned`. The result includes neither.
@@ -133,7 +134,11 @@ class _Work:
         return run_key in self._handed_over or (run_key in self.done and self.done[run_key].is_over)
 
     def attempt(self, specs: Sequence[RunSpec]) -> None:
-        """Execute runs until they end, their worker dies, or they must be executed one by one."""
+        """Try once to execute the given runs.
+
+        The try is over when the runs end, when their worker dies, or when it turns out that the
+        runs must be executed one by one.
+        """
         specs = [spec for spec in specs if not self.is_over(spec.run_key)]
         standing = self._ledger.claim(self._session.name, specs)
         claims = {claim.run_key: claim for claim in standing.claims}

@@ -36,7 +36,7 @@ class UnfinishedRuns:
             self._files.write(self._session.name, activity)
 
     def hear(self, heartbeat: Heartbeat) -> None:
-        """Store a run's new output, and write its stack if `quorumlab logs` has requested it."""
+        """Store a run's new output, and write its stack trace if `quorumlab logs` requests it."""
         printed = heartbeat.look.printed
         key = heartbeat.run_key
         with self._writing():

@@ -20,14 +20,14 @@ UNCHECKED = Doubt(
 
 
 class Finding(Enum):
-    """What the check of one witness has shown."""
+    """The result of repeating one run, the *witness*, from its saved warm-up."""
 
     CONFIRMED = auto()
-    """The repeated run matches the stored run, and its policy has an effect."""
+    """The repeated run matches the stored run, and its intervention has an effect."""
     NO_EFFECT = auto()
-    """The repeated run matches, but has the same results without its intervention."""
+    """The repeated run matches the stored run, but its intervention has no effect."""
     NO_WARM_UP = auto()
-    """The witness has no saved warm-up, for example because its model has ended earlier."""
+    """The witness has no saved warm-up, for example because the model stopped too early."""
     DIFFERS = auto()
     """The repeated run differs from the stored run, or fails."""
     UNUSABLE = auto()

@@ -28,7 +28,7 @@ class _Worker:
 
     @property
     def is_compiling(self) -> bool:
-        """Whether the last heartbeat reported compiling the model for a run that has not ended."""
+        """Whether the last heartbeat said that an unfinished run is compiling the model."""
         beat = self.heartbeat
         return beat is not None and beat.is_compiling and beat.run_key in self.runs
 
@@ -118,7 +118,7 @@ class Workload:
     def activity(self) -> Activity:
         """Return the executing runs, the number of waiting runs, and the estimated time left.
 
-        A point without a finished run is assumed to take the average time.
+        If a point has no finished run yet, its runs are assumed to take the average time.
         """
         with self._lock:
             usual = {point: self._seconds[point] / n for point, n in self._n_timed.items()}
@@ -151,7 +151,7 @@ class Workload:
 def _seconds_left(
     executing: Sequence[tuple[str, int, Executing]], waiting: Counter[str], usual: dict[str, float]
 ) -> float | None:
-    """Estimate the time left if the busy workers share the remaining work.
+    """Estimate the time left, assuming that the busy workers share the remaining work.
 
     Each entry of `executing` holds a point, the run's first step, and the executing run.
     """

@@ -7,17 +7,17 @@ other change is a *conflict*. Either the command is rejected, or the experiment 
 the old experiment is kept under a dated name.
 
 1. `generated_names` chooses a name if the user did not give one.
-2. `name_use` decides what to do with the stored experiment of that name. `growth` has the rules
-   that apply to all studies, and `sim_core.methods.continuation` has the rules that depend on the
-   kind of study.
+2. `name_use` decides what to do with the stored experiment of that name. `growth` contains the
+   rules that apply to all studies, and `sim_core.methods.continuation` contains the rules that
+   depend on the kind of study.
 3. `start_over` renames the old experiment. `deleted_files` removes the files of an experiment that
    is replaced because it failed without any result.
 4. After the runs, `earlier_results` finds the results that the same command gave before an edit,
    and `changes` compares them with the new results.
 
-For example, suppose that `experiment.name=tills` has 5 replicates. With 10 replicates, the command
-adds 5. With a different seed, the command is rejected. With a different seed and
-`experiment.keep_old=true`, the experiment starts over.
+For example, suppose that `experiment.name=tills` has 5 replicates. If the user repeats the command
+with 10 replicates, it adds 5. With a different seed, the command is rejected. With a different seed
+and `experiment.keep_old=true`, the experiment starts over.
 
 `nights` and `night_verdict` compare the dated experiments of a scheduled study, as a regression
 test. In these modules, a *night* means one scheduled experiment.

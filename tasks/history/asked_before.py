@@ -1,9 +1,9 @@
 """Find the metrics that earlier commands requested for an experiment's runs.
 
-For an agent variable, `max(cash)` could be taken over the agents or over the steps, so a new
-experiment must specify which. Release 0.4.0 took it over the agents at the last step. A continued
-experiment keeps that meaning, because its stored values were computed that way, and because
-`resume` cannot change its metrics.
+If `cash` is an agent variable, `max(cash)` could mean the maximum across agents or across steps, so
+a new experiment must specify which. In release 0.4.0, it meant the maximum across agents at the
+last step. A continued experiment keeps that meaning, because its stored values were computed that
+way, and because `resume` cannot change its metrics.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ def changes_since(
     kept: Sequence[Outcome] = (),
     where: Where | None = None,
 ) -> Changes:
-    """Compare an experiment's runs with an older experiment, in the current units and metrics.
+    """Compare an experiment's runs with an older experiment, using the current units and metrics.
 
     Args:
         ledger: The ledger that holds both experiments.
@@ -66,7 +66,7 @@ def changes_since(
         held: Results that are not compared with `old`. Each item names the experiment that serves
             as its reference instead.
         kept: Outcomes to compare regardless of which other outcomes are chosen.
-        where: The slice to which `after` is restricted, if any.
+        where: The factor values to which the runs in `after` are restricted, if any.
     """
     names = list(dict.fromkeys([old, *(result.night for result in held)]))
     units = shared_units(ledger, [new, *names])
@@ -100,9 +100,10 @@ def changes_since(
 
 
 def _in_slice(runs: list[RunRecord], where: Where) -> list[RunRecord]:
-    """Return the old runs that are in a slice.
+    """Return the old runs whose settings match the factor values in `where`.
 
-    If there are none, a setting has changed, so all runs are returned as candidates for pairing.
+    If no run matches, a setting must have changed. All old runs are then returned, as candidates
+    for pairing with the new runs.
     """
     points = settings_by_label(runs)
     labels = {label for label, settings in points.items() if is_in_slice(settings, where)}
@@ -136,7 +137,7 @@ def _with_same_outcomes(
 def _held_reference_runs(
     held: Sequence[Held], earlier: Mapping[str, Sequence[RunRecord]]
 ) -> dict[str, dict[str, Older]]:
-    """Return the reference runs of each held result, by point and metric."""
+    """Return the runs with which each result in `held` is compared, by point and metric."""
     runs: dict[tuple[str, str], list[RunRecord]] = {}
     for name in {result.night for result in held}:
         for run in earlier[name]:

@@ -1,7 +1,7 @@
 """Compare an experiment with the results that the same command gave before an edit.
 
-The comparison is printed and logged, but not written to any result file. The earlier experiment may
-be deleted, and a finished result must not depend on it.
+The comparison is printed and logged, but not written to any result file. The user may later delete
+the earlier experiment, and a finished result must not depend on it.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ from quorumlab.tasks.session import Session
 
 
 def predecessors(session: Session) -> list[Experiment]:
-    """Return this command's earlier experiments that have results, newest first.
+    """Return the earlier experiments of the same command that have results, newest first.
 
     The list ends with the most recent finished experiment.
 
-    Call this function before the experiment is registered. If the session's experiment is itself
-    the latest, the list is empty.
+    Call this function before the experiment is registered. If the latest experiment with results is
+    the session's own experiment, the list is empty.
     """
     earlier = []
     for experiment in _experiments_of_command(session):
@@ -81,8 +81,9 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
     """Report how each point differs from an earlier experiment.
 
     `earlier` is the result of `predecessors`. Normally the newest experiment in that list is used.
-    But if the current experiment has finished, as it does after the user fixes a mistake, failed
-    predecessors are skipped in favour of a finished one.
+    But if the current experiment has finished, for example after the user has fixed a mistake, and
+    the list contains a finished experiment, that experiment is used instead of any newer failed
+    ones.
     """
     if not earlier or not outcome.counts[State.FINISHED]:
         return

@@ -6,10 +6,10 @@ quarantine different runs, and different costs give different values. This modul
 settings the *judgement*.
 
 For example, a sweep is stored as `shop-3fa94c01`, and the user repeats it with a strict
-expectation. Under the usual name, that could turn the finished experiment into a failed one.
-`name_apart` therefore gives the second command a name whose hash also covers the judgement. The
-runs are still reused. The usual name cannot include the judgement, because it must match the name
-that earlier releases generated.
+expectation. If the second command used the same name, the expectation could turn the finished
+experiment into a failed one. `name_apart` therefore gives the second command a name whose hash also
+covers the judgement. The runs are still reused. The usual name cannot include the judgement,
+because it must match the name that earlier releases generated.
 """
 
 from __future__ import annotations
@@ -58,7 +58,10 @@ def generated_names(config: ExperimentConfig, key: str) -> tuple[str, str]:
 
 
 def _judgement(config: ExperimentConfig) -> list[Any]:
-    """Return the settings that affect the states or values of stored runs, or the chosen points."""
+    """Return the settings that can give different results for the same runs.
+
+    These settings affect the states or values of stored runs, or which points a study chooses.
+    """
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
     settings: list[Any] = [[dump_for_key(check) for check in checks], dict(config.comparison.cost)]
     if outcomes := steering_outcomes(config):

@@ -1,12 +1,13 @@
-"""The rules for reusing an experiment's name: it may be repeated or extended, but not changed.
+"""The rules for reusing a name: an experiment may be repeated or extended, but not changed.
 
 `Growth` compares the first plan of a command with the stored experiment of the same name. It looks
 for *conflicts* in this order, and reports the first kind that it finds:
 
-1. Inputs that no study may change: the model's code and data, the seeds and the uncertain inputs.
-2. Settings that have influenced the choice of runs. These depend on the kind of study
-   (`Continuation`).
-3. Fewer steps than are already stored.
+1. Changes to inputs that are fixed in every kind of study: the model's code and data, the seeds and
+   the uncertain inputs.
+2. Changes to settings that have influenced the choice of runs. These settings depend on the kind of
+   study (`Continuation`).
+3. A request for fewer steps than are already stored.
 4. Stored points that are missing from the new plan. Points are matched by their settings, not by
    their labels.
 
@@ -16,8 +17,8 @@ kind of conflict is possible. For example, a stored sweep over `tills=1,2` can g
 
 `check` raises an error for a conflict. `why_start_over` detects the cases in which the stored
 experiment is set aside instead: the current code cannot add to its runs, the user has set
-`experiment.keep_old`, the experiment has failed, or the kind of study allows it. The old results
-are kept in all these cases (`start_over`).
+`experiment.keep_old`, the experiment has failed, or the kind of study allows starting over. The old
+results are kept in all these cases (`start_over`).
 """
 
 from __future__ import annotations
@@ -74,7 +75,7 @@ class Growth:
 
     @cached_property
     def plan(self) -> Plan:
-        """The plan, with the points and replicates that the stored rounds have added."""
+        """The command's plan, extended by the points and replicates from the stored rounds."""
         plan = self._first
         # A plan with `replicates` holds only one round of drawn values. The method requests the
         # other rounds again.
@@ -155,7 +156,7 @@ class Growth:
 
     @cached_property
     def _steering_conflicts(self) -> list[str]:
-        """The reasons why the current settings would not have led the method to the stored runs."""
+        """The reasons why the method would not choose the stored runs with the current settings."""
         rules = self._rules
         before = continuation_of(self._stored[0])
         return rules.conflicts(before) or rules.conflicts_of_checks(self._checks_fail_other_runs)
