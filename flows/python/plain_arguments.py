@@ -98,7 +98,7 @@ class Arguments:
     def resolved(self, others: Iterable[str] = ()) -> tuple[list[str], list[list[Given]]]:
         """Return the overrides, and a row of parameter values for each point.
 
-        A model that is defined in a notebook or a script is written to its file.
+        If the model is defined in a notebook or a script, this may write a generated model file.
 
         Args:
             others: Further overrides or keys of the call, which are checked for duplicates.
@@ -185,12 +185,12 @@ class Arguments:
     def _model_overrides(
         self, parameters: Parameters, policies: Mapping[str, object]
     ) -> tuple[list[str], dict[str, str]]:
-        """Return the overrides that select the model and the converters of its parameters.
+        """Return the overrides that select the model and set a converter for some parameters.
 
         A converter turns a stored string back into the object that the caller passed.
 
         `policies` maps labels to intervention functions that are defined in a notebook or script.
-        The second return value has the `FILE.py:NAME` location of each of these functions.
+        The second return value maps each label to the `FILE.py:NAME` location of its function.
         """
         converters = dict.fromkeys(parameters.literals, LITERAL)
         _expect_python(self.model, [*converters, *parameters.choices])
@@ -222,8 +222,9 @@ class Arguments:
     def _had_infinity_as_label(self, parameters: Parameters) -> bool:
         """Return whether release 0.5.0 stored this experiment with labels instead of numbers.
 
-        That happened to parameters with an infinite value. The same call now produces different
-        runs, and must not fail because the experiment's name is taken.
+        That release used labels for any parameter that had an infinite value. The same call now
+        produces different runs, but it must not be rejected on the grounds that the experiment's
+        name is taken.
         """
         numbers = parameters.columns.keys() - parameters.choices.keys()
         infinite = [name for name in numbers if "inf" in repr(parameters.columns[name])]
@@ -289,7 +290,7 @@ def _expect_no_duplicates(from_arguments: Sequence[str], others: Sequence[str]) 
 
 
 def _expect_python(model: Any, names: Sequence[str]) -> None:
-    """Raise if a parameter has objects as values, unless it is an argument of a Python model."""
+    """Check that objects are used as values only for the arguments of a Python model."""
     is_python = model is None or callable(model) or parts_of(str(model))
     for name in names:
         if "." in name or not (is_python or model in choices_of("model")):

@@ -1,4 +1,4 @@
-"""Convert the argument `intervention` of `quorumlab.run` to the values of points."""
+"""Convert the argument `intervention` of `quorumlab.run` to settings for each point."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION
 class InterventionArgument:
     """The values of each key of an intervention.
 
-    As in `parameters`, a list is swept. The key `apply` also accepts functions.
+    As in `parameters`, a list of values defines a sweep. The key `apply` also accepts functions.
     """
 
     def __init__(self, given: Any) -> None:

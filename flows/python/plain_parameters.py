@@ -11,12 +11,12 @@ three representations for all values of a parameter:
 In the last two cases, the setting `classes.NAME` names the function that converts the string back
 to the value.
 
-A list, a range or a one-dimensional array is swept. A tuple is a single value, unlike in Mesa's
-`batch_run`, because a tuple is usually a size or a position.
+A list, a range or a one-dimensional array defines a sweep over its items. A tuple is a single
+value, unlike in Mesa's `batch_run`, because a tuple is usually a size or a position.
 
 A list of dictionaries is a study with several parts, each of which is a grid, as in scikit-learn's
-`ParameterGrid`. The list is converted to a table. If a part does not mention a parameter, that
-parameter's cell is `EMPTY`, and the parameter keeps its default.
+`ParameterGrid`. The list is converted to a table. If one of the dictionaries does not mention a
+parameter, that parameter's cell is `EMPTY`, and the parameter keeps its default.
 """
 
 from __future__ import annotations
@@ -79,7 +79,8 @@ class Parameters:
             defaults: The default of each parameter of the model.
 
         Raises:
-            ConfigurationError: The argument has another type, or has no points or too many.
+            ConfigurationError: The argument has another type, or defines no points or too many
+                points.
         """
         is_table = hasattr(given, "iterrows")
         given = {} if given is None else given
@@ -262,7 +263,7 @@ def _is_literal(value: Any) -> bool:
 
 
 def labels_of(values: Sequence[Any]) -> list[str]:
-    """Return a label for each value. Different values with the same label are numbered."""
+    """Return a label for each value. If different values share a label, append `#1`, `#2` etc."""
     groups: dict[str, list[Any]] = {}
     numbered_labels = []
     for value in values:

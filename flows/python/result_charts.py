@@ -104,7 +104,7 @@ class ResultCharts:
     def _chart_without_a_file(self, name: str) -> alt.TopLevelMixin | None:
         """Return a chart such as `over_wait` for any metric.
 
-        Only a few of these charts are saved as files, depending on the findings.
+        The experiment saves only a few of these charts as files, and its findings determine which.
         """
         from quorumlab.sim_core.findings.charts.factors import named_chart
 

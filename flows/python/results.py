@@ -51,7 +51,8 @@ class Results(RunData, ResultCharts):
     name: str
     """The name of the experiment."""
     state: str
-    """`finished`, `running` or `interrupted`, or `failed` if a run has no valid result."""
+    """`finished`, `running`, `interrupted` or `failed`. `failed` means that a run has no valid
+    result."""
     folder: Path
     """The folder with the experiment's plots, report and Parquet tables."""
     config: ExperimentConfig = field(repr=False)
@@ -90,7 +91,7 @@ class Results(RunData, ResultCharts):
     def means(self) -> pd.DataFrame:
         """A row for each point, indexed by label, with its parameters and the mean of each metric.
 
-        If a result has the same name as a swept parameter, the parameter's column is
+        If a metric has the same name as a swept parameter, the parameter's column is named
         `parameters.NAME`. The last columns are the outcomes that quorumlab chose for the answer,
         such as `max(queue)`.
 
@@ -110,9 +111,11 @@ class Results(RunData, ResultCharts):
 
     @property
     def effects(self) -> pd.DataFrame:
-        """The effects of a sweep's factors on its metrics, with the shape and size of each effect.
+        """The effects of a sweep's factors on its metrics, with the size of each effect.
 
-        There is a row for each metric and each factor or pair of factors. The data frame is empty
+        The column `shape` describes the curve in words, such as `falls`.
+
+        For each metric, there is a row for each factor or pair of factors. The data frame is empty
         if the experiment is not a sweep.
 
         Examples:
@@ -149,13 +152,14 @@ class Results(RunData, ResultCharts):
                 averages over factors that no argument mentions.
             y: The quantity to draw: an outcome, an expression, a series or a formula, or a list of
                 these.
-            color: The factor or factors that determine the colour of each curve, or `"part"`. In a
-                heat map, this is the factor whose values form the rows.
+            color: The factor or factors that determine the colour of each curve. If the study joins
+                several grids, `"part"` colours the curves by grid. In a heat map, `color` is the
+                factor whose values form the rows.
             facet: A factor that splits the chart into panels, or two factors for the columns and
                 rows of panels.
             where: A filter on the points to draw, such as `{"tills": [2, 3]}`.
             relative_to: The factor values of a control, such as `{"tills": 1}`. The result of each
-                run is divided by that of the control's run with the same seed.
+                run is divided by the result of the control run that has the same seed.
             kind: `"line"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. The default depends on the
                 other arguments.
             log: The axes with a logarithmic scale: `"x"`, `"y"` or `"both"`.
@@ -198,7 +202,7 @@ class Results(RunData, ResultCharts):
 
     @property
     def trials(self) -> pd.DataFrame:
-        """The trials of a search, each with its settings, its means and whether it is the best."""
+        """The trials of a search, with their settings and means. The best trial is marked."""
         import pandas as pd
 
         return pd.DataFrame(self._analysis("optimisation", "a search").rows()).set_index("label")
@@ -259,15 +263,15 @@ class Results(RunData, ResultCharts):
         smallest_effect: float | None = None,
         group: str | None = None,
     ) -> pd.DataFrame:
-        """Compare each point with a baseline, or with the same point of earlier results.
+        """Compare each point with a baseline, or with the same point in an earlier experiment.
 
         The returned data frame has a row for each point and metric, with the difference, its
         confidence interval, the p-value and a verdict.
 
         Args:
             baseline: The label of the point to compare with. The default is the configured
-                baseline, or else the first point. If you pass `Results` here, they are used as
-                `against`.
+                baseline, or else the first point. If you pass a `Results` object here, it is
+                treated as the argument `against`.
             against: Earlier results from the same workspace, or the name of their experiment. Each
                 point is then compared with the same point of that experiment, and
                 `attrs["sentence"]` of the data frame states the answer in words.
@@ -453,8 +457,8 @@ class Results(RunData, ResultCharts):
         simultaneously.
 
         If there are more than 1,000 steps, each run is first averaged over spans of steps, and
-        `step` is the middle of a span. If there are more than 5,000 runs, this averaging starts at
-        fewer steps.
+        `step` is the middle of a span. If there are more than 5,000 runs, the threshold is lower
+        than 1,000 steps.
 
         Args:
             series: The name of a metric that has a value at each step, such as `"queue"`.

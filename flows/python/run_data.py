@@ -25,12 +25,12 @@ class RunData:
     _results: ExperimentResults
 
     def to_frame(self) -> pd.DataFrame:
-        """Return a data frame with a row for each finished run, with its parameters and results.
+        """Return a data frame with a row of parameters and results for each finished run.
 
         The rows are the same as those of Mesa's `batch_run`. If the model collects data on its
         agents, each run has a row for each agent. The setting `collect.every` adds rows for earlier
         steps. Columns are named after the parameters and results. If a result has the same name as
-        a swept parameter, the parameter's column is `parameters.NAME`.
+        a swept parameter, the parameter's column is named `parameters.NAME`.
 
         Examples:
             >>> load("tills").to_frame().groupby("tills")["wait"].count().to_dict()
@@ -95,10 +95,10 @@ class RunData:
         return self.table("agents")
 
     def files(self, run_id: str) -> dict[str, Path]:
-        """Return the paths of a run's printed output, written files and tables, by name.
+        """Return the paths of a run's files by name: printed output, written files and tables.
 
-        This applies to your own models. A failed run also has `failure.txt`, with its exception and
-        traceback.
+        This applies to your own models. For a failed run, the files include `failure.txt`, which
+        contains the exception and the traceback.
 
         Args:
             run_id: The ID of the run, from the column `run_id` of `runs`.

@@ -3,7 +3,8 @@
 Prefect needs a server, and users want web interfaces. There are two ways to start them:
 
 - `quorumlab up` starts five background services: Prefect's server, Prefect's worker, MLflow's
-  server, the dashboard, and a Ray instance that experiments share. They run until `quorumlab down`.
+  server, the dashboard, and a Ray instance that experiments share. These services run until
+  `quorumlab down`.
 - Without `up`, a command starts a *temporary* Prefect server, which ends with the command. That
   server uses the workspace's database, so a later `up` shows the command's flow run too.
 

@@ -1,9 +1,9 @@
 """Let Prefect's server mark quorumlab's flow runs as crashed when their process has died.
 
-A killed process cannot report its end. Its flow run would stay "Running", and keep its concurrency
-slot. So each flow run sends an event every 30 seconds, and an automation on the server marks the
-flow run as crashed after 90 seconds of silence. That frees the slot, and `quorumlab reconcile`
-schedules the work again.
+A killed process cannot report that it has ended. Its flow run would stay "Running", and keep its
+concurrency slot. So each flow run sends an event every 30 seconds, and an automation on the server
+marks the flow run as crashed after 90 seconds of silence. That frees the slot, and
+`quorumlab reconcile` schedules the work again.
 
 Prefect's built-in heartbeats are unsuitable: all flows on a server send them, at intervals that
 each process chooses.

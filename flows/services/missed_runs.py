@@ -1,9 +1,9 @@
 """Skip the scheduled flow runs that were due while Prefect's worker was not running.
 
 Prefect's worker starts overdue flow runs regardless of their age. After downtime, every schedule
-would thus start at once, and a benchmark would measure a busy machine. A flow cannot decide this
-itself, because it cannot distinguish downtime from waiting in a queue. Missed runs are therefore
-cancelled when the deployments are registered.
+would thus start at once, and a benchmark would measure a busy machine. A flow cannot decide to skip
+itself, because it does not know whether it was delayed by downtime or by waiting in a queue. Missed
+runs are therefore cancelled when the deployments are registered.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ SKIPPED = "No worker ran at the scheduled time, or in the hour after it."
 
 
 def skip_missed_runs(pool: str) -> int:
-    """Cancel the scheduled flow runs that a work pool missed, and return their number.
+    """Cancel the scheduled flow runs that a work pool missed, and return how many there were.
 
     Flow runs that a user started are kept. So are flow runs that Prefect's worker has seen and left
     waiting.

@@ -48,7 +48,9 @@ def _login() -> dict[str, str]:
 
 
 def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
-    """Return the URLs of an experiment's pages by title; empty without an MLflow server.
+    """Return the URLs of an experiment's pages in MLflow, by title.
+
+    The dictionary is empty if there is no MLflow server.
 
     The server comes from `tracking.uri`, MLFLOW_TRACKING_URI or `quorumlab up`. Set MLFLOW_UI_URL
     if browsers reach the server at a different address.
@@ -111,7 +113,10 @@ def _search_points(server: str, search_filter: str) -> list[dict[str, Any]]:
 
 
 def _experiment_ids(http: httpx.Client) -> Iterator[list[str]]:
-    """Yield the IDs of a server's experiments, one page at a time. MLflow omits empty lists."""
+    """Yield the IDs of a server's experiments, one page at a time.
+
+    If a page is empty, MLflow's response has no key `experiments`.
+    """
     request: dict[str, object] = {"max_results": EXPERIMENTS_PER_PAGE}
     while True:
         page = http.post("experiments/search", json=request).raise_for_status().json()
@@ -127,10 +132,11 @@ def _tag(run: dict[str, Any], key: str) -> str | None:
 
 
 def live_link(session: Session) -> str | None:
-    """Return the page on which an experiment's runs will appear; None without a server.
+    """Return the page on which an experiment's runs will appear, or None if there is no server.
 
-    The first experiment of a study or a model has no page yet. The link then leads to MLflow's list
-    of experiments, filtered by the name under which the page will appear.
+    If this is the first experiment of a study or a model, the page does not exist yet. The link
+    then leads to MLflow's list of experiments, filtered by the name under which the page will
+    appear.
     """
     tracking = session.config.tracking
     workspace = session.workspace.folder

@@ -2,13 +2,14 @@
 
 For `steps: int | None = None`, Prefect's form shows the words 'Property is type "None"' and no
 input box. For an integer without a default, the form shows an empty box, and Prefect's server still
-accepts null. Optional fields are therefore rewritten as fields without a default. A list of
-choices, or a field with several types, keeps a tab for None, but opens on a different tab.
+accepts null. Optional fields are therefore rewritten as fields without a default. If a field offers
+a list of choices or accepts several types, it keeps a tab for None, but a different tab is selected
+when the form opens.
 
-The form `experiment` contains a whole configuration, whose defaults would select the tab for None.
-Settings that would need this tab get no field, but are still accepted in a configuration that is
-pasted as JSON. Obsolete parameters get no field either. The flow still accepts them, because
-programs written for earlier releases may pass them.
+The form `experiment` contains a whole configuration, and the defaults of that configuration would
+select the tab for None. Settings that would need this tab are therefore left out of the form. You
+can still set them in a configuration that you paste as JSON. Obsolete parameters are left out too.
+The flow still accepts them, because programs written for earlier releases may pass them.
 """
 
 from __future__ import annotations

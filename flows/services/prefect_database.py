@@ -35,8 +35,9 @@ def prepare_database(workspace: Path) -> str:
     """Create the Prefect database from a template if necessary, and return its URL.
 
     The database is the workspace's file, unless the user has configured a different URL. Pass the
-    URL to the server process only. If it were in the environment, a server that Prefect starts for
-    a user's flow would inherit it, and would serve the workspace's deployments without a password.
+    URL to the server process only. If the URL were in an environment variable, a server that
+    Prefect starts for a user's flow would inherit that variable, and would serve the workspace's
+    deployments without a password.
     """
     url = database_of(workspace)
     if url.startswith(f"{SQLITE}/"):
@@ -64,7 +65,7 @@ def provide_database(database: Path) -> None:
 def is_migrated(database: Path) -> bool:
     """Return whether a SQLite file is known to have the newest schema of the installed Prefect.
 
-    Prefect's check of the schema would load all migrations at every start.
+    This avoids Prefect's own check of the schema, which would load all migrations at every start.
     """
     try:
         return _revision_of(database) == _newest_revision_file().read_text("utf-8")

@@ -11,7 +11,8 @@ does other work:
    application but writes nothing, because a command with invalid settings must not create any file.
 2. `begin_server`, once the settings are checked, lets the server open the workspace's database and
    its port.
-3. `use_server` reads the profile, and drops the temporary server if the profile's server responds.
+3. `use_server` reads the user's Prefect profile. If the server in that profile responds, the
+   command uses that server instead of the temporary one.
 4. `logged_in` gives Prefect's client the address and the password, and `expect_server` waits until
    the server answers.
 
@@ -74,7 +75,8 @@ WITHOUT_UPKEEP = {
         "REPOSSESSOR",
     )
 }
-"""Turns off the monitoring of workers and deployed runs, as Prefect's temporary server does."""
+"""Turns off the monitoring of workers and deployed runs. Prefect turns it off in its own temporary
+server too."""
 FOR_ONE_COMMAND = {
     "PREFECT_SERVER_SERVICES_SCHEDULER_ENABLED": "false",
     "PREFECT_SERVER_SERVICES_LATE_RUNS_ENABLED": "false",
@@ -100,7 +102,7 @@ class TemporaryServer(ChildProcess):
     """A Prefect server that stops when this process ends, even if this process is killed."""
 
     def __init__(self, database: Path | str) -> None:
-        """Start the server's process with a new password, for a SQLite file or a database URL.
+        """Start the server's process with a new password. `database` is a SQLite file or a URL.
 
         The process builds Prefect's application, and writes nothing until `open` or `await_answer`
         is called.
@@ -134,7 +136,7 @@ class TemporaryServer(ChildProcess):
             self.connection.send(self._migrates)
 
     def await_answer(self) -> str | None:
-        """Wait until the server answers. Return the reason if it never does."""
+        """Wait until the server answers. If it never does, return the reason for the failure."""
         self.open()
         deadline = time.monotonic() + START_SECONDS
         while self.exit_code is None:
@@ -201,7 +203,10 @@ def begin_server(workspace: Path) -> None:
 
 
 def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
-    """Switch to the profile's server if it responds; otherwise keep `begin_server`'s choice."""
+    """Switch from the temporary server to the one in the Prefect profile, if that one responds.
+
+    Otherwise, keep the server that `begin_server` has chosen.
+    """
     from prefect.context import refresh_global_settings_context
     from prefect.settings import get_current_settings
 
@@ -227,7 +232,7 @@ def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
 
 @contextmanager
 def logged_in() -> Iterator[None]:
-    """Give Prefect the temporary server's address and password, if any, inside the block.
+    """If there is a temporary server, give Prefect its address and password during the block.
 
     The address and the password are not put into environment variables. Models and Ray would
     inherit those variables, and in a notebook they would outlive the call.
@@ -253,7 +258,7 @@ def is_temporary() -> bool:
 
 
 def expect_server() -> None:
-    """Return when Prefect's server answers; wait for a temporary one that is starting.
+    """Check that Prefect's server answers. If a temporary server is starting, wait for it.
 
     Raises:
         ServiceUnavailable: the server does not respond.

@@ -87,10 +87,11 @@ def start_time(process: psutil.Process) -> float:
 def read_services(folder: Path) -> list[Service]:
     """Return the services that were started for a workspace, including stopped ones.
 
-    A copy of a workspace contains the original workspace's list. Those services are omitted.
+    If the workspace is a copy, its `services.json` lists the services of the original workspace.
+    Those services are omitted.
 
     Raises:
-        UserError: the list is damaged.
+        UserError: `services.json` is damaged.
     """
     try:
         listed = [Service(**entry) for entry in json.loads((folder / RECORD).read_bytes())]
@@ -127,7 +128,7 @@ def address_of(folder: Path, name: str) -> str | None:
 
 
 def use_services(folder: Path) -> None:
-    """Use the Prefect server of a workspace, unless PREFECT_API_URL names one."""
+    """Use the Prefect server of a workspace, unless PREFECT_API_URL is already set."""
     address = address_of(folder, PREFECT)
     if address is None or os.environ.get("PREFECT_API_URL"):
         return
@@ -138,7 +139,7 @@ def use_services(folder: Path) -> None:
 
 
 def password_of(folder: Path) -> str | None:
-    """Return NAME:PASSWORD of a workspace's Prefect server; None if it has none yet.
+    """Return NAME:PASSWORD for a workspace's Prefect server, or None if there is no login yet.
 
     Raises:
         UserError: the password file cannot be read.

@@ -1,9 +1,10 @@
 """Find the deployments of the user's project, and check each deployment separately.
 
-The deployments come from the project's `prefect.yaml`. Each model in `conf/model` that has no entry
-there gets a form too. Prefect would ignore a misspelt key, and would notice a wrong parameter only
-when the flow runs, which for a schedule may be at night. `Deployment.check` therefore looks for
-both mistakes during registration, while the user is watching.
+The deployments come from the project's `prefect.yaml`. If a model in `conf/model` has no entry in
+`prefect.yaml`, a deployment is generated for it, so that it gets a form too. Prefect would ignore a
+misspelt key, and would notice a wrong parameter only when the flow runs. A scheduled flow may not
+run until the night. `Deployment.check` therefore looks for both mistakes during registration, while
+the user is watching.
 """
 
 from __future__ import annotations
@@ -44,7 +45,7 @@ class Deployment:
     """The rest of the deployment's file, such as pull steps."""
 
     def to_yaml(self) -> str:
-        """Return a prefect.yaml with this deployment alone."""
+        """Return the text of a prefect.yaml that contains only this deployment."""
         return str(yaml.safe_dump(self.shared | {"deployments": [self.entry]}, sort_keys=False))
 
     def check(self) -> None:
@@ -97,7 +98,7 @@ def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bo
 
 
 def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
-    """Yield the deployments in the project's prefect.yaml, and a form for each model it omits."""
+    """Yield the deployments in the project's prefect.yaml, then one for each model not in it."""
     try:
         content = _read_prefect_yaml()
     except ConfigurationError as error:

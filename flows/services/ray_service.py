@@ -3,10 +3,10 @@
     python -m quorumlab.flows.services.ray_service WORKSPACE DASHBOARD_PORT
 
 All experiments of a workspace share this Ray instance, and therefore share the CPUs. The head node
-runs in a child process, because when Ray fails, it terminates the process that started it. The
-parent then kills the remaining processes of that instance, and starts a new instance. Whenever the
-state changes, the parent writes a `SharedRay` record to the workspace. From that record, commands
-read either Ray's address or the reason why Ray is unavailable.
+runs in a child process, because a failing Ray instance terminates the process that started the
+instance. The parent then kills the remaining processes of that instance, and starts a new instance.
+Whenever the state changes, the parent writes a `SharedRay` record to the workspace. From that
+record, commands read either Ray's address or the reason why Ray is unavailable.
 """
 
 from __future__ import annotations
@@ -45,16 +45,18 @@ DEFAULTS = {
     "RAY_ROTATION_MAX_BYTES": str(10 * MIB),  # per log file; the default is 512 MiB
 }
 OBJECT_STORE_MB = 256
-"""The size of Ray's object store. Results only pass through, and any excess spills to disk."""
+"""The size of Ray's object store. Results stay there only briefly, and whatever does not fit spills
+to disk."""
 START_SECONDS = 120.0
 WATCH_SECONDS = 1.0
 RETRY_SECONDS = 30.0
 FIRST_TRIES = 3
-"""How often the first start of Ray is tried. On a busy machine, Ray's startup can time out."""
+"""The maximum number of attempts to start Ray for the first time. On a busy machine, Ray's startup
+can time out."""
 
 
 def keep_running(workspace: Path, port: int) -> None:
-    """Start Ray, and restart it whenever a component dies. Give up only if it never started."""
+    """Start Ray, and restart it whenever a component dies. Give up only if Ray never started."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     (workspace / RAY_LOGIN_FILE).unlink(missing_ok=True)
     write_secret(workspace / RAY_LOGIN_FILE, secrets.token_hex(32))
@@ -101,7 +103,10 @@ def _announce(state: SharedRay, folder: str) -> None:
 
 
 def _run_head(shared: SharedRay, port: int, folder: str, service: Connection) -> None:
-    """Start Ray and report to the service. Return when the service or a Ray process has ended."""
+    """Start Ray, and send its address or the error to the parent process through `service`.
+
+    If Ray has started, return when the parent or one of Ray's processes has ended.
+    """
     environment = DEFAULTS | shared.environment() | {"RAY_TMPDIR": folder, "TMPDIR": folder}
     os.environ.clear()
     os.environ.update(environment)

@@ -3,10 +3,11 @@
     python -m quorumlab.flows.services.register [--type TYPE] [--template FILE] [--replace]
 
 The project is the current folder. This module also sets up crash detection, and skips scheduled
-runs that were missed. You can safely run it again.
+runs that were missed. You can safely run this command again.
 
-A server has one work pool and one set of deployments. Scripts and Prefect's workers address them by
-name, so a second project is refused rather than registered under different names.
+A server has one work pool and one set of deployments. Scripts and Prefect's workers refer to the
+pool and the deployments by name. If you try to register a second project, this module therefore
+refuses it instead of choosing different names.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ TEMPLATE = PACKAGE / "work_pool.json"
 AT_ONCE_ON_SHARED_RAY = 4
 """The limit on concurrent flow runs. It applies separately to `sweep` and to `study`.
 
-Ray limits their CPUs, but each flow run also takes memory.
+Ray limits the CPUs that the flow runs use, but each flow run also takes memory.
 """
 OF_NETWORK = ("quickstart", "sweep", "nightly-benchmark", "hourly-canary")
 ORIGIN = "Runs the flows of the project in "
@@ -64,7 +65,8 @@ def register(
     If one of the project's deployments has a mistake, that deployment is reported and skipped.
 
     Raises:
-        BadParameter: no server is configured, or the server has the deployments of another folder.
+        BadParameter: no server is configured, or the server already has deployments that were
+            registered from another folder.
         SystemExit: a Prefect command failed and printed the reason.
     """
     if not get_current_settings().api.url:  # Prefect would start a temporary server
@@ -117,7 +119,7 @@ def _create_pool(kind: str, template: Path) -> None:
 
 
 def _registered_folder() -> Path | None:
-    """Return the folder from which the work pool was registered, if its description names one."""
+    """Return the project folder that the work pool's description names, if there is one."""
     with get_client(sync_client=True) as client:
         try:
             description = client.read_work_pool(POOL).description or ""
@@ -127,7 +129,7 @@ def _registered_folder() -> Path | None:
 
 
 def register_project() -> None:
-    """Register the project's deployments one by one, so that a mistake affects only one."""
+    """Register the project's deployments separately, so that a faulty one blocks no others."""
     built_in = _read_built_in_deployments()["deployments"]
     for deployment in project_deployments(_warn):
         if deployment.entry in built_in:
@@ -171,7 +173,7 @@ def _warn(text: str) -> None:
 
 
 def _prefect(*argv: str) -> None:
-    """Run a command of Prefect in this process, since importing Prefect takes seconds."""
+    """Run a `prefect` command in this process. A new process would need seconds for imports."""
     sys.argv = ["prefect", *argv]
     try:
         app()

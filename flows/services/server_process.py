@@ -2,8 +2,9 @@
 
 python -m quorumlab.flows.services.server_process [OPTIONS]
 
-Every transaction takes SQLite's write lock when it begins. A transaction that has already read
-cannot wait for that lock, and Prefect's `with_for_update` deadlocks in nested sessions.
+Every transaction takes SQLite's write lock when it begins. Taking the lock later would not work:
+SQLite does not let a transaction wait for that lock once it has read data, and Prefect's
+`with_for_update` deadlocks in nested sessions.
 """
 
 from __future__ import annotations
@@ -25,8 +26,8 @@ class _Cursor(sqlite3.Cursor):
     """A cursor that closes when its statement fails.
 
     SQLAlchemy would leave the failed cursor to the garbage collector. In Python 3.11, freeing such
-    a cursor waits for its connection. If that connection is waiting for the write lock, the event
-    loop blocks for a minute, and so does the request that holds the lock.
+    a cursor has to wait for the cursor's connection. If that connection is waiting for the write
+    lock, the event loop blocks for a minute, and so does the request that holds the lock.
     """
 
     def execute(self, *arguments: Any) -> Self:
@@ -56,8 +57,8 @@ def _choose_connection(cparams: dict[str, Any], **_: object) -> None:
 class WaitingSqlite(AioSqliteConfiguration):
     """A database configuration whose transactions take the write lock before they read.
 
-    SQLite does not let a transaction wait for that lock once it has read, and Prefect then responds
-    with status 503.
+    SQLite does not let a transaction wait for that lock once it has read data. If another
+    transaction holds the lock, Prefect responds with status 503.
     """
 
     async def engine(self) -> AsyncEngine:

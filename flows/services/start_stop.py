@@ -5,17 +5,18 @@ died, and registers new deployments. The order is:
 
 1. Prefect's server, Ray, the dashboard and MLflow start concurrently, since each takes seconds.
 2. Once Prefect's server answers, `register.py` registers the deployments.
-3. Prefect's worker starts last, after Ray is ready, because it begins overdue flow runs at once.
+3. Prefect's worker starts last, after Ray is ready, because the worker starts overdue flow runs at
+   once.
 4. `up` waits until all services respond, and prints their addresses.
 
 If a service does not start, the services that this call has started are stopped. Ray is the
 exception: if it fails, the other services keep running, and experiments use worker processes
 instead.
 
-Each service runs in a separate session, so that it outlives the terminal, and `down` can find its
-child processes. Each service listens on localhost, and writes a log such as `logs/prefect.log` in
-the workspace. In this module, `WORKER` is Prefect's worker, which starts the flows of forms and
-schedules.
+Each service runs in a separate session, so that it outlives the terminal and so that `down` can
+find its child processes. Each service listens on localhost, and writes a log such as
+`logs/prefect.log` in the workspace. In this module, `WORKER` is Prefect's worker, which starts the
+flow runs that forms and schedules request.
 """
 
 from __future__ import annotations
@@ -345,7 +346,7 @@ def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
 
 
 def stop_services(folder: Path, console: Console) -> None:
-    """Stop the services of a workspace and their flows. Experiments can be resumed."""
+    """Stop a workspace's services and running flows. The experiments can be resumed later."""
     workspace = Workspace(folder.expanduser().absolute())
     if not workspace.folder.is_dir():
         raise UserError(f"no workspace at {workspace.folder}")

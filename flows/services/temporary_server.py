@@ -1,11 +1,12 @@
 """The process of a temporary Prefect server.
 
-The process immediately builds Prefect's application, which takes seconds and writes nothing. It
-opens the database and the port when the command sends a message, and exits when the command ends.
+The process immediately builds Prefect's application, which takes seconds and writes nothing. When
+the quorumlab command that started the process sends a message, the process opens the database and
+the port. It exits when that command ends.
 
-Building takes as long as the short test of the user's model, so it starts before the settings are
-checked. The database is opened only after that check, because a command with invalid settings must
-not create any file.
+Building the application takes as long as the short test of the user's model, so the build starts
+before the settings are checked. The database is opened only after that check, because a command
+with invalid settings must not create any file.
 """
 
 from __future__ import annotations

@@ -1,19 +1,21 @@
 """Add an array of small jobs to the Ray cluster of an experiment's job.
 
-Many sites start small jobs much sooner than one large job. With
+Many sites start small jobs much sooner than one large job. Take this command as an example:
 
     quorumlab run +study=big executor=slurm executor.jobs=50 executor.sbatch="-c4 --time=1:00:00"
 
 1. The login host computes the array's options, lets SLURM check them, and stores them with the job.
-2. The driver's job starts Ray's head, and then submits the array. So no small job holds CPUs while the
-   driver is still in the queue, and the array inherits the head's address and token as environment variables.
+2. The driver's job starts Ray's head, and then submits the array. Because of this order, no small
+   job holds CPUs while the driver is still in the queue, and the array inherits the head's address
+   and token as environment variables.
 3. Each small job becomes a node of the cluster when SLURM starts it (`array_job.py`). The
    driver treats it as an ordinary node that can join and leave at any time.
    There are no shards, and no results to merge.
-4. The driver cancels the array when its own allocation ends. Its next allocation submits a new array.
+4. The driver cancels the array when its own allocation ends. If the driver's job is requeued, it
+   submits a new array in its next allocation.
 
-All small jobs of an experiment's job share one name, by which they are counted and cancelled. So it does
-not matter that a site's `MaxArraySize` may spread them over several arrays.
+All small jobs that belong to the same driver's job share one name, by which they are counted and
+cancelled. So it does not matter that a site's `MaxArraySize` may spread them over several arrays.
 """
 
 from __future__ import annotations
@@ -111,7 +113,7 @@ def _array_options(array_sbatch: str) -> list[Option]:
 
 
 def _inherited(driver: Sequence[Option]) -> list[Option]:
-    """Return the options with which a small job is like one node of the driver's job."""
+    """Return the options that give a small job the resources of one node of the driver's job."""
     options = [option for option in driver if option.name not in ONLY_FOR_THE_DRIVER]
     n_nodes = value_of(driver, "nodes").partition("-")[0]
     n_tasks = value_of(driver, "ntasks")
@@ -136,7 +138,9 @@ def array_script(job: Job) -> str:
 
 @contextmanager
 def submitted_array(job: Job, address: str, warn: Callable[[str], None]) -> Iterator[None]:
-    """Keep a job's array in the queue during the block. Its jobs join the head at `address`.
+    """Keep a job's array in the queue during the `with` block.
+
+    The small jobs of the array join the Ray cluster at `address`.
 
     If SLURM rejects the array, the driver's job warns and continues with its own CPUs.
 

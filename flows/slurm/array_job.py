@@ -6,10 +6,11 @@ The job exits for one of three reasons:
 
 - **The time limit is near.** The job stops Ray, and requeues itself. The driver continues the
   job's runs elsewhere, from their checkpoints.
-- **No work is left for it.** No run is waiting, no later round will come, and the job executes nothing.
-  The job reads this from the driver's activity file (`sim_core/runs/activity.py`). One long run
-  at the end of a sweep therefore occupies one job instead of fifty.
-- **The driver is gone.** The head refuses connections, or has not responded for two minutes.
+- **No work is left for it.** No run is waiting, the driver will plan no further round of runs, and
+  the job is not executing any run. The job reads this from the driver's activity file
+  (`sim_core/runs/activity.py`). One long run at the end of a sweep therefore occupies one job
+  instead of fifty.
+- **The driver is gone.** Ray's head node refuses connections, or has not responded for two minutes.
 
 In the last two cases, the job also cancels the jobs of its array that have not started yet.
 """
@@ -37,7 +38,8 @@ from quorumlab.tasks.execution.ray_nodes import TEMPORARY
 
 POLL_SECONDS = 2.0
 IDLE_SECONDS = 10.0
-"""The activity file lags behind the driver, so a job must appear idle for this long."""
+"""The activity file lags behind the driver, so a job must appear idle for this long before it
+exits."""
 SILENT_SECONDS = 120.0
 NO_WORK = "no work is left for it"
 NO_DRIVER = "the driver is gone"
@@ -54,7 +56,8 @@ class WorkWatch:
     def is_needed(self, activity: Activity | None, process_ids: Collection[int]) -> bool:
         """Return whether the job that owns `process_ids` should keep running.
 
-        `activity` is None before the first round, between rounds, and after the last round.
+        `activity` is None before the driver's first round of runs, between rounds, and after the
+        last round.
         """
         if activity is None:
             has_work = not self._is_last_round

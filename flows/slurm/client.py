@@ -146,7 +146,9 @@ def output_files(job: str) -> list[str]:
 
 
 def memory_settings(partitions: str | None, clusters: str | None) -> list[dict[str, int]]:
-    """Return `MaxMemPerCPU` and the defaults such as `DefMemPerCPU`, in MB, for each partition of a job.
+    """Return the memory settings of each partition of a job, in MB.
+
+    These are `MaxMemPerCPU` and the defaults, such as `DefMemPerCPU`.
 
     Unlimited settings are omitted. If SLURM does not respond, no settings are returned, and
     `sbatch` reports the problem later.
@@ -217,7 +219,7 @@ def requeue(job: str) -> None:
 def _call(
     *command: str, given: str = "", variables: Mapping[str, str] = {}
 ) -> subprocess.CompletedProcess[str]:
-    """Run a SLURM command, without the environment variables that would disturb it or its job.
+    """Run a SLURM command, without environment variables that would disturb it or a new job.
 
     A job inherits the environment of `sbatch`. Three kinds of variables are removed:
 

@@ -1,7 +1,7 @@
 """The files of a job in `WORKSPACE/jobs`, through which the login host and the job communicate.
 
-The login host cannot write the ledger while a job is using it, but all hosts can read these files.
-Each file has a single writer and is replaced atomically, so no locks are needed:
+While a job is using the ledger, the login host cannot write to the ledger, but all hosts can read
+these files. Each file has a single writer and is replaced atomically, so no locks are needed:
 
     study.json        the settings and points to run; written by the login host before it submits
     arrays.json       the options of the small jobs, if there are any; written with study.json
@@ -110,7 +110,7 @@ class Job:
         return shlex.join(["scancel", *client.words_for(self.submission.id)])
 
     def is_active(self) -> bool:
-        """Return whether the job is pending or running, or True if SLURM does not respond."""
+        """Return whether the job is pending or running. If SLURM does not respond, return True."""
         if self.progress.has_results:
             return False
         with suppress(ServiceUnavailable):
@@ -182,7 +182,7 @@ def active_jobs(workspace: Path, name: str | None = None) -> list[Job]:
 
 
 def versions_of_jobs(workspace: Path) -> set[str]:
-    """Return the stored versions of the jobs whose experiments are not in the ledger yet."""
+    """Return the project versions needed by jobs whose experiments are not in the ledger yet."""
     studies = (job.stored() for job in jobs_of(workspace) if not job.progress.name)
     all_settings = (
         v for s in studies for v in (s["config"], *(p["settings"] for p in s["points"]))

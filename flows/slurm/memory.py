@@ -1,9 +1,10 @@
-"""Request enough memory for quorumlab itself, unless the user or the site has set enough.
+"""Request enough memory for quorumlab itself, unless the job already gets enough.
 
-Each site sets the memory of a job that asks for none, and some give only 256 MB for each CPU. The
-command alone needs more, so SLURM would kill such a job in its first seconds. For example, with that
-default, `--cpus-per-task=4` gets `--mem-per-cpu=768M`. With a default of 4 GB, nothing is added, because
-a fixed request would take memory away from the model.
+If a job requests no memory, it gets the site's default, which at some sites is only 256 MB for each
+CPU. The quorumlab command alone needs more, so SLURM would kill such a job in its first seconds.
+For example, with that default, quorumlab adds `--mem-per-cpu=768M` to a job with
+`--cpus-per-task=4`. With a default of 4 GB, nothing is added, because a fixed request would take
+memory away from the model.
 
 Too large a request keeps a job from starting. So no request is added if the options do not
 determine the number of CPUs per node. If such a job has too little memory, it warns when it starts.
@@ -24,8 +25,8 @@ FOR_THE_COMMAND_MB = 2048
 """The memory for the command with Prefect, Great Expectations, MLflow and the figures, or for
 Ray's system processes."""
 WITHOUT_RESULTS_MB = 1536
-"""The memory for the command without any results. The difference from `FOR_THE_COMMAND_MB` holds
-the results of about 200,000 runs."""
+"""The memory for the command without any results. The difference between this and
+`FOR_THE_COMMAND_MB` is enough for the results of about 200,000 runs."""
 FOR_A_WORKER_MB = 256
 """The memory for one worker with a small model that imports Mesa."""
 CHOSEN_BY = ("SBATCH_MEM_PER_CPU", "SBATCH_MEM_PER_NODE", "SBATCH_MEM_PER_GPU")
@@ -53,7 +54,9 @@ class _Options(argparse.ArgumentParser):
 
 
 def memory_options(given: Sequence[str], run_mb: float = 0.0, results_mb: float = 0.0) -> list[str]:
-    """Return a memory option for `sbatch` if the job would get too little, or an empty list.
+    """Return a memory option for `sbatch`, or an empty list if no option should be added.
+
+    An option is added only if the job would otherwise get too little memory.
 
     Args:
         given: The user's options for `sbatch`.

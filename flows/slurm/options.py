@@ -1,8 +1,9 @@
 """The options of `sbatch` that a user gives, and those that every job gets.
 
-`sbatch` accepts one option in many spellings, such as `-N2`, `-N 2`, `--nodes=2` and `--nod 2`, and lets
-short flags share a hyphen. `parse_options` gives each option its full name, so that other modules can
-look for an option or remove it. Options that quorumlab does not know pass through unchanged.
+`sbatch` accepts one option in many spellings, such as `-N2`, `-N 2`, `--nodes=2` and `--nod 2`, and
+lets you combine short options after one hyphen. `parse_options` gives each option its full name, so
+that other modules can look for an option or remove it. Options that quorumlab does not know pass
+through unchanged.
 """
 
 from __future__ import annotations
@@ -118,6 +119,6 @@ def value_of(options: Iterable[Option], name: str) -> str:
 
 
 def largest_run_mb(points: Sequence[ModelSettings]) -> int:
-    """Return the most memory that any point reserves for a run. The built-in model reserves none."""
+    """Return the most memory that any point reserves for a run. For the built-in model, it is 0."""
     reservations = (getattr(point, "resources", None) for point in points)
     return max((reserved.memory_mb or 0 for reserved in reservations if reserved), default=0)

@@ -1,7 +1,7 @@
 """Report the status of jobs, from their files and from SLURM.
 
-The ledger cannot provide this status: a running job holds the ledger, and the experiment of a
-pending job is not in the ledger yet.
+The ledger cannot provide this status: a running job has exclusive use of the ledger, and the
+experiment of a pending job is not in the ledger yet.
 """
 
 from __future__ import annotations
@@ -56,8 +56,9 @@ def describe(job: Job) -> str:
 def about_the_end(job: Job) -> list[str]:
     """Return lines that explain how to find out why a job has no results, and how to add memory.
 
-    `squeue` forgets the reason after five minutes. Without these lines, a user whose job ran out of
-    memory would follow the advice to resume, and submit it again with the same options.
+    Five minutes after a job has ended, `squeue` no longer shows why it ended. Without these lines,
+    a user whose job ran out of memory would follow the advice to resume, and submit the job again
+    with the same options.
     """
     number, *cluster = client.words_for(job.submission.id)
     output = " and ".join(map(_relative_path, job.submission.output_files)) or "its output file"
@@ -129,7 +130,8 @@ def show_jobs(folder: Path, name: str | None, console: Console) -> bool:
         console: The console to print to.
 
     Returns:
-        True if the output is complete, because the ledger has no further experiments to show.
+        True if the caller has nothing more to print, because the ledger contains no further
+        experiments to show.
     """
     latest = {job.name: job for job in reversed(jobs_of(folder, name))}
     jobs = [job for job in latest.values() if not job.progress.has_results]

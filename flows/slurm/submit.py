@@ -4,8 +4,8 @@ The job's script only starts `quorumlab job FOLDER`. The experiment is in that f
 user's options are arguments of `sbatch`, so no string from the user's settings is ever inserted
 into a script.
 
-- Submitting the same experiment again returns the job that is queued already. Another experiment of
-  that name is refused.
+- If the same experiment is already queued, submitting it again returns the existing job. A
+  different experiment with the same name is refused.
 - Only one job can use the workspace at a time. So each job depends on the workspace's earlier
   jobs, and waits in the queue, where it occupies no nodes.
 
@@ -54,7 +54,7 @@ KEEP_SECONDS = 15.0
 """How long the workspace stays locked after `results_of` exits, so that the caller can still load
 or check the results."""
 FOR_THIS_JOB: ContextVar[list[Job] | None] = ContextVar("for_this_job", default=None)
-"""Set if the command already runs inside a job, as with `quorumlab.sbatch`.
+"""Set if the command already runs inside a job, as it does in the batch script `quorumlab.sbatch`.
 
 `submit` then appends the job to this list instead of queueing it.
 """
@@ -124,15 +124,18 @@ def _find_queued_job(config: ExperimentConfig, points: Sequence[Point], name: st
 def _comparable_form(study: dict[str, Any], job: Job) -> dict[str, Any]:
     """Return a stored study in a form that is equal for two submissions of the same experiment.
 
-    The job's output files create a new version of the project with the same inputs, so versions
-    are compared by their inputs.
+    When a job writes its output files, the project gets a new version although its inputs are
+    unchanged. Versions are therefore compared by their inputs only.
     """
     version = version_of(job.workspace, study["config"])
     return study | {"config": study["config"] | {"frozen": version and version.meanings}}
 
 
 def command_for(config: ExperimentConfig, plan: Plan) -> str:
-    """Return what `submit` would do, as shell commands with the scripts of the job and its arrays."""
+    """Return shell commands that show what `submit` would do.
+
+    The commands include the scripts of the job and of its arrays.
+    """
     job = Job.new(config.workspace)
     parts = [_in_shell(_options(config, plan, job), _script(job))]
     if arrays := array_commands(config.executor, plan, job):
@@ -179,7 +182,9 @@ def _script(job: Job) -> str:
 
 @contextmanager
 def results_of(job: Job, tell: Callable[[str], object]) -> Iterator[None]:
-    """Wait for a job, then lock the workspace against the next job while the block reads results.
+    """Wait for a job, then keep the workspace locked during the `with` block.
+
+    The lock keeps the next job out while the caller reads the results.
 
     If the wait is interrupted, the job is cancelled.
 

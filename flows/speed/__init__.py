@@ -1,6 +1,6 @@
 """Measure the speed of a user's model, of a planned experiment, and of quorumlab itself.
 
-The modules of this folder are for users who tune a model: `profile` finds the slow lines,
+The modules in this folder are for users who tune a model: `profile` finds the slow lines,
 `benchmark --against` shows whether an edit is faster and gives the same results, and a scheduled
 study detects slowdowns. A machine's speed changes from minute to minute, so a time is never
 compared with a stored time. Instead, the earlier version is executed again, alternating with the

@@ -43,8 +43,8 @@ def seconds_for_timing(asked: float | None, run_seconds: float, night_seconds: f
     Args:
         asked: the budget that the study sets, or None for the default.
         run_seconds: the sum of the durations of the experiment's runs.
-        night_seconds: the duration of the whole experiment. It caps `run_seconds`, because runs
-            that were executed in parallel or reused took less time than their sum.
+        night_seconds: the duration of the whole experiment. It caps `run_seconds`, because the sum
+            overstates the elapsed time if runs were executed in parallel or reused.
 
     >>> [seconds_for_timing(*each) for each in [(None, 2, 9), (None, 800, 210), (None, 90, 120)]]
     [60.0, 210, 90]

@@ -37,7 +37,7 @@ def differences(new: Subject, old: Subject) -> list[str]:
 
 
 def other_settings(points: Sequence[Mapping[str, Any]], compared: Sequence[Subject]) -> list[str]:
-    """For each point of an experiment that was not compared, return the overrides that select it.
+    """For each point that the comparison left out, return the overrides that select that point.
 
     Args:
         points: the settings of each point of the experiment.

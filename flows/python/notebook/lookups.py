@@ -22,7 +22,7 @@ UNKNOWN = object()
 
 
 def value_at(node: ast.AST, variables: Mapping[str, Any]) -> Any:
-    """Return the value of a variable, attribute or item with a constant key, or else `UNKNOWN`.
+    """Return the value of `a`, `a.b` or `a[KEY]` with a constant key, or else `UNKNOWN`.
 
     >>> value_at(ast.parse("a['b'][0]", mode="eval").body, {"a": {"b": [7]}})
     7
@@ -84,7 +84,7 @@ def words_in(nodes: Iterable[ast.AST]) -> set[str]:
 
 
 def module_of(value: object) -> str:
-    """Return the name of a module, or of the module that defines a function, class or value.
+    """Return a module's name. For any other value, return the name of its defining module.
 
     For an instance, this is the module of its class.
     """

@@ -1,19 +1,19 @@
 """Find changes that a notebook or script has made to a module, and that the runs would miss.
 
 Runs import the user's modules again. After `import rates` and `rates.TABLE["a"] = 2` in a cell, the
-model gives different results in the notebook than in its runs. The values in memory do not always
-reveal this, because a model may fill such a table itself. So the executed statements are searched
-for:
+model gives different results in the notebook than in its runs. A changed value in memory does not
+prove that a cell changed it, because a model may fill such a table itself. So the executed
+statements are searched for:
 
-- assignments to an attribute or item of a user's module, and calls such as `.update()` on its
-  objects;
+- assignments to an attribute or item of a user's module, and calls such as `.update()` on that
+  module's objects;
 - calls that are made for their side effects, such as `rates.load("b.yaml")`, if the function's
   source modifies a global variable or `self`.
 
-The object may be accessed through an alias, as after `table = rates.TABLE`. `aliases_changed` finds
-these objects, and the model file gets their current contents. A later `reload` of the module undoes
-a change. The search only reads source code and can be wrong, so it produces warnings rather than
-errors.
+A statement may also modify a module's object through an alias, as after `table = rates.TABLE`.
+`aliases_changed` finds these objects, and their current contents are written to the generated model
+file. A later `reload` of the module undoes a change. The search only reads source code and can be
+wrong, so it produces warnings rather than errors.
 """
 
 from __future__ import annotations
@@ -69,7 +69,8 @@ class ChangedAlias(NamedTuple):
 
     statement: ast.AST
     value: object
-    """The modified object. If the alias is a loop variable, the container that is iterated over."""
+    """The modified object. If the alias is a loop variable, this is the container that the loop
+    iterates over."""
     file: str
 
 
@@ -102,15 +103,15 @@ def lost_changes(
 ) -> list[LostChange]:
     """Return the changes that the runs miss.
 
-    These are the last change to each of the user's modules, and the library settings that cannot be
-    repeated.
+    For each of the user's modules, only the last such change is listed. The list also includes the
+    library settings that the runs cannot repeat.
 
     Args:
         cells: The notebook or script to search.
         modules: The modules that the runs import.
         passed: The objects that are passed as parameters. Changes to them do reach the runs.
         set_up: The settings that the script has made in other modules. The model file repeats some
-            of them.
+            of these settings.
         aliases: The result of `aliases_changed`.
         copied: The IDs of the objects whose current contents are in the model file. Changes to them
             reach the runs too.

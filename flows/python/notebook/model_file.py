@@ -1,8 +1,11 @@
-"""Write a model from `__main__`, and values that a configuration cannot store, to a Python file.
+"""Write a Python file that lets the runs import a model from a notebook or script.
 
-Runs execute in other processes, which cannot import a notebook, and would miss whatever a script
-does under `if __name__ == "__main__":`. So the runs get a file with the definitions that the model
-uses, and the current values of the variables that it reads. The script
+The file also holds any parameter values that a configuration cannot store.
+
+Runs execute in other processes. These processes cannot import a notebook, and if they imported a
+script, they would miss whatever it does under `if __name__ == "__main__":`. So the runs get a file
+that contains the definitions that the model uses, and the current values of the variables that the
+model reads. The script
 
     demand = np.ones(3)
     def simulate(staff): return {"income": staff * demand.mean()}
@@ -14,8 +17,8 @@ produces `simulate_from_cells.py`, with `simulate` and `demand = array([20.0, 20
 then on, this file is a model like any other: different values make a different version of the
 model.
 
-The first line of the file has a checksum of the rest. A file without a checksum, or a file that the
-user has edited, is never overwritten.
+The first line of the file contains a checksum of the remaining lines. A file without a checksum, or
+a file that the user has edited, is never overwritten.
 
 The file is source code, not a pickle. A pickle differs between processes, so no run would be reused
 after a restart. A pickle would also hide paths, seeds and secrets from the checks that read code.
@@ -130,7 +133,7 @@ class ModelFile:
 
 
 def path_of_file(title: str, cells: Cells, model: object) -> Path:
-    """Return the path of the file for a model from `__main__`, or for values if `model` is None."""
+    """Return the path of the generated file. If `model` is None, the file holds only values."""
     # The file goes beside a script, so that paths relative to `__file__` keep working.
     folder = cells.script.path.parent if cells.script and model else project_folder()
     return folder / f"{title}{OF_CELLS}.py"
@@ -206,7 +209,10 @@ def model_file(
 
 
 def _with_imports(modules: set[str]) -> set[str]:
-    """Return the module names, plus everything imported by the user's modules among them."""
+    """Return the given module names, plus the names of further imported modules.
+
+    Imports are followed only through the user's modules, not through libraries.
+    """
     sources = [source for module in _user_modules(modules) for source in sources_of(module)]
     names = modules | {name for source in sources for name in source.imports()}
     return names | {source.module.__name__ for source in sources}
@@ -230,7 +236,11 @@ def _write_draft(
     set_up: SetUp | None = None,
     changed_parts: Sequence[object] = (),
 ) -> tuple[Definitions, str, dict[str, str]]:
-    """Write a draft. Return its writer, the name of the model in the draft, and the lookups."""
+    """Write one draft of the model file in memory.
+
+    Return the draft's writer, the name of the model in the draft, and the value for
+    `ModelFile.lookups`.
+    """
     is_lazy = cells.variables.get("annotations") is __future__.annotations
     draft = Draft(path, cells.variables, has_lazy_annotations=is_lazy)
     writer = Definitions(cells, draft, shared, parts)

@@ -1,4 +1,4 @@
-"""Find the objects of a copied model that belong to another module, to preserve their identity.
+"""Find objects that a copied model shares with another module, so that they stay shared.
 
     ward = config.SETTINGS["ward"]
     def simulate(beds):
@@ -7,8 +7,9 @@
 
 If the model file had `ward = {"beds": 10}`, the runs would write their parameter into a copy that
 `engine` never reads. An object such as `ward` is called a *module part*, and its access path in the
-module is a `Place`. The model file looks the part up by its access path. It then fills the part
-with the current contents, because the script or a cell may have changed them:
+module is a `Place`. The model file looks the part up by its access path. The file then fills the
+part with the contents that it has in this process, because the script or a cell may have changed
+those contents:
 
     ward = _existing({}, lambda: _config.SETTINGS["ward"])
     ward.clear()
@@ -20,7 +21,8 @@ library's module, the search covers only the variables that the script mentions,
 other variables are caches.
 
 An object inside a part is written as a plain copy, unless something outside that part also refers
-to it. Otherwise each row of a large table would need separate statements.
+to the object. If every inner object were looked up too, each row of a large table would need
+separate statements.
 """
 
 from __future__ import annotations
@@ -65,7 +67,7 @@ def {{name}}(new, *places):
             return found
     return new"""
 """The source of the lookup function in the model file. The function tries several access paths,
-because a path may be missing in a run if a cell or a call of the model created it."""
+because a path that was created by a cell or by a call of the model may not exist in a run."""
 
 
 class ModuleParts:
@@ -76,8 +78,8 @@ class ModuleParts:
         self._cells = cells
         self._places: dict[int, Place] = {}
         self._all_paths: dict[int, list[Place]] = {}
-        """The access paths of each object, by ID. There is one path for each object that refers to
-        it."""
+        """The access paths of each object, by ID. An object has one path for each other object that
+        refers to it."""
         self._kept: list[object] = []
         """References to the objects that have an access path, so that their IDs are not reused."""
         self._assigned = {
@@ -118,14 +120,14 @@ class ModuleParts:
         return None if inside and is_private else place
 
     def places_of(self, value: object) -> list[Place]:
-        """Return a part's access paths.
+        """Return the access paths of a module part.
 
         The later paths are fallbacks, in case the first does not exist after a fresh import.
         """
         return self._all_paths[id(value)][:MAX_PLACES]
 
     def variables_with(self, values: Iterable[object]) -> set[str]:
-        """Return the names of the module variables and attributes on the paths to the objects."""
+        """Return the variable and attribute names that occur in the access paths of `values`."""
         places = (self._places.get(id(value), ()) for value in values)
         return {step[1:] for place in places for step in place if step.startswith(".")}
 

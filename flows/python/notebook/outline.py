@@ -27,7 +27,7 @@ ANNOTATE = "__annotate_func__"
 
 
 def members_of(owner: Any) -> dict[str, Any]:
-    """Return the attributes of a class or function, without internals of Python and libraries."""
+    """Return the attributes of a class or function, except Python's and libraries' internals."""
     is_enum = isinstance(owner, EnumType)
     private = "_" if is_enum else ("__", "_abc_")
     members = {

@@ -52,11 +52,11 @@ class NotebookProgress(Terminal):
 
     @property
     def is_live(self) -> bool:
-        """Always true."""
+        """Return True, because a notebook's display can always be redrawn."""
         return True
 
     def stage(self, text: str) -> None:
-        """Show the stage."""
+        """Show which stage the experiment has reached."""
         self._state = text
         self._update()
 
@@ -118,7 +118,7 @@ class NotebookProgress(Terminal):
         self._update()
 
     def give_way_to(self, results: object) -> None:
-        """Hide the answer if the cell ends by displaying `results`, which would repeat it."""
+        """Hide the answer if the cell ends by displaying `results`, which shows the answer too."""
 
         def after_cell(ended: object) -> None:
             self._events.unregister(CELL_ENDED, after_cell)

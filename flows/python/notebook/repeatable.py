@@ -7,9 +7,9 @@ A run that imports a script executes its top level again. That is harmless for
     TOWN = networkx.gnm_random_graph(9, 20)
     BEDS = int(os.environ["BEDS"])   # external input: runs with the old value would be reused
 
-A draw with a fixed seed is the same in every process. A function from a library that is not listed
-here may do anything, so it counts as random. The user's functions are analysed in the same way as
-the script.
+A random number that is drawn with a fixed seed is the same in every process. If a library is not
+listed in this module, its functions may do anything, so they count as random. The user's functions
+are analysed in the same way as the script.
 """
 
 from __future__ import annotations
@@ -48,8 +48,8 @@ OF_A_PROCESS = frozenset(
     {"mkdtemp", "mkstemp", "TemporaryDirectory", "NamedTemporaryFile", "getpid", "uuid4"}
     | {"time", "time_ns", "perf_counter", "monotonic", "now"}
 )
-"""Functions whose results belong to one process. Workers must not share these results, and they
-differ at each start."""
+"""Functions whose results are specific to one process. Workers must not share these results, and
+they differ at each start."""
 SURROUNDINGS = frozenset(
     {"environ", "getenv", "today", "gethostname", "read_sql", "read_sql_query", "read_sql_table"}
 )
@@ -72,7 +72,7 @@ def has_chance(nodes: Sequence[ast.AST], variables: Mapping[str, Any]) -> bool:
 
 
 def reads_surroundings(nodes: Sequence[ast.AST]) -> bool:
-    """Return whether the nodes read the environment, the date or a server."""
+    """Return whether the nodes read environment variables, the date, or data from a server."""
     strings = (node.value for node in nodes if isinstance(node, ast.Constant))
     has_url = any(isinstance(string, str) and string.startswith("http") for string in strings)
     return has_url or bool(words_in(nodes) & SURROUNDINGS)
@@ -82,7 +82,8 @@ def varies_in(modules: Iterable[ModuleType], words: set[str]) -> bool:
     """Return whether values from the user's modules may differ between imports.
 
     Args:
-        modules: The user's modules. The user's modules that they import are checked too.
+        modules: The user's modules to check. If they import other modules written by the user,
+            those are checked too.
         words: The names that the script uses. Functions with these names are assumed to be called.
     """
     sources = [source for module in modules for source in sources_of(module)]
@@ -108,7 +109,7 @@ def holds_generator(value: object) -> bool:
 
 
 def outside_functions(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the nodes that are executed with a statement, which excludes function bodies."""
+    """Yield a node and its descendants, except for the bodies of functions."""
     yield node
     for child in ast.iter_child_nodes(node):
         if not (isinstance(node, FUNCTIONS) and child in node.body):

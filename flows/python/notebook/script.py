@@ -1,8 +1,8 @@
 """Identify the running script, and which of its statements have been executed.
 
-A `__main__` with a `.py` file need not be a script: marimo and VS Code's `# %%` cells set
-`__file__` too. So a script is recognised by the call stack, which must contain the top level of
-that same file.
+Even if `__main__.__file__` names a `.py` file, `__main__` need not be a script: marimo and VS
+Code's `# %%` cells set `__file__` too. So a script is recognised by the call stack, which must
+contain the top level of that same file.
 """
 
 from __future__ import annotations
@@ -79,8 +79,8 @@ class Script:
     def called(self) -> list[ast.FunctionDef | ast.AsyncFunctionDef]:
         """The functions that are part of the script's own flow, such as `main()` and `load_data()`.
 
-        These are the functions on the call stack, and the functions that are called as a whole
-        statement, for their side effects.
+        These are the functions on the call stack, and the functions that are called only for their
+        side effects, in a statement that consists of just the call.
         """
         functions = {node.name: node for node in ast.walk(self.tree) if isinstance(node, FUNCTIONS)}
         called_functions = [

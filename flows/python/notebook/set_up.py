@@ -7,9 +7,9 @@ leave no trace in the script's variables:
     np.seterr(all="raise")           # a library setting: the runs repeat the call
     import my_environments           # never used by name, so imported for a side effect
 
-These lines come first in the model file, in the script's order, because an import may read settings
-that were made before it. None of the lines is executed again in this process. Notebooks are not
-handled like this, because cells run in any order and modules are reloaded between them.
+These lines come first in the model file, in the script's order, because a module may read earlier
+settings while it is being imported. None of the lines is executed again in this process. Notebooks
+are not handled like this, because cells run in any order and modules are reloaded between them.
 `lost_changes` reports the settings that are not copied.
 """
 
@@ -49,12 +49,13 @@ IMMUTABLE = (type(None), int, float, complex, str, bytes, range, PurePath)
 
 @dataclass
 class SetUp:
-    """The statements of a script that configure the modules which its model uses."""
+    """A script's statements that configure the modules used by the model."""
 
     cells: Cells
     script: Script
     modules: Collection[str]
-    """The names of the modules that the model imports, also through the user's other modules."""
+    """The names of the modules that the model imports, directly or through the user's other
+    modules."""
     carried: list[ast.AST] = field(default_factory=list)
     """The statements that are copied into the model file."""
     left_out: list[ast.AST] = field(default_factory=list)
@@ -75,7 +76,7 @@ class SetUp:
                     self.left_out.append(node)
 
     def write(self, writer: Definitions) -> None:
-        """Add the statements in `carried` to a draft that is still empty.
+        """Add the statements in `carried` to a draft of the model file. The draft must be empty.
 
         Raises:
             ConfigurationError: A value cannot be copied.
@@ -94,7 +95,10 @@ class SetUp:
                 earlier_imports += [ast.Import([ast.alias(name, "_")]) for name in user_modules]
 
     def _texts_of(self, node: ast.AST, writer: Definitions) -> list[str]:
-        """Return the source that reproduces a statement, and add the variables that it reads."""
+        """Return the source that reproduces a statement.
+
+        The variables that the statement reads are added to the draft of the model file.
+        """
         targets = self._targets_of(node)
         parts: list[ast.AST] = [*targets] if targets else [node]
         for name in (name for part in parts for name in _names_in(part)):
@@ -137,7 +141,7 @@ class SetUp:
         ]
 
     def _container_in(self, node: ast.AST) -> ast.expr | None:
-        """Return `TABLE` in `TABLE[key] = 1` or `TABLE.update()`, if it is in a user's module."""
+        """Given `TABLE[key] = 1` or `TABLE.update()`, return `TABLE` if a user's module owns it."""
         match node:
             case ast.Assign([ast.Subscript(owner, key)]) | ast.AugAssign(ast.Subscript(owner, key)):
                 if isinstance(key, ast.Constant):
@@ -157,8 +161,8 @@ class SetUp:
     def _has_consistent_value(self, target: ast.expr) -> bool:
         """Return whether all modules have seen the current value of an assignment's target.
 
-        That is not so if a module was imported between two assignments, or if a module was
-        reloaded.
+        The result is False if one of the user's modules was imported between two assignments to the
+        target, or if a module was reloaded.
         """
         text = ast.unparse(target)
         kinds = ""
@@ -230,7 +234,7 @@ class SetUp:
         return name if is_used and not NOT_FOR_RUNS.search(name) else None
 
     def _is_in_user_module(self, name: str) -> bool:
-        """Return whether a dotted name begins with a user's module that the model uses."""
+        """Return whether a dotted name begins with one of the user's modules in `modules`."""
         user_modules = (
             module
             for module in self.modules

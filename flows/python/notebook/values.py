@@ -5,7 +5,7 @@ same in every process, so runs are reused after a restart. The source can also b
 for paths and secrets.
 
 `expression` returns the source of a value. If a value needs more than an expression, the necessary
-statements are first added to the draft:
+statements are first added to the draft of the model file:
 
     [1, 2.5]                a literal
     np.sqrt                 `from numpy import sqrt as _sqrt`, and then `_sqrt`
@@ -67,18 +67,18 @@ IN_THE_MODEL = "Create it inside the model, and delete the one outside with `del
 
 
 class Values(ABC):
-    """Turns objects into expressions, and adds the statements that these need to a draft."""
+    """Turns objects into expressions. Any supporting statements go into the model file's draft."""
 
     def __init__(
         self, cells: Cells, draft: Draft, shared: dict[int, object], parts: ModuleParts
     ) -> None:
-        """Set up a writer for one draft.
+        """Set up a writer for one draft of the model file.
 
         Args:
-            cells: The notebook or script that has the values.
+            cells: The notebook or script that defines the values.
             draft: The draft to which statements are added.
             shared: The containers that are reached more than once, by ID. The writer adds to this
-                dictionary. If it has grown, the draft must be written again.
+                dictionary. If the dictionary has grown, the draft must be written again.
             parts: The objects that belong to other modules.
         """
         self.cells = cells
@@ -113,7 +113,7 @@ class Values(ABC):
 
     @abstractmethod
     def add(self, statement: str) -> None:
-        """Add a statement to the draft."""
+        """Add a statement to the draft of the model file."""
 
     def expression(self, value: Any, name: str = "") -> str:
         """Return an expression for a value.
@@ -153,11 +153,12 @@ class Values(ABC):
     def existing(self, value: object, new: str) -> str | None:
         """Return an expression that looks up a value in its module, or None if it is in no module.
 
-        The expression evaluates to `new` if the lookup fails. In the draft it always evaluates to
-        `new`, because the draft's statements must not modify the caller's objects.
+        The expression evaluates to `new` if the lookup fails. When the draft of the model file is
+        executed in this process, the expression always evaluates to `new`, because the draft's
+        statements must not modify the caller's objects.
 
         Args:
-            value: The object that may be a module part.
+            value: The object that may belong to another module (see `module_parts.py`).
             new: An expression that creates a replacement for the object.
         """
         if self._parts.place_of(value, self._inside) is None:
@@ -204,7 +205,8 @@ class Values(ABC):
     def as_it_is(self, value: object) -> object:
         """Return a copy of a value if it is data from a user's module, and otherwise the value.
 
-        The copy is written by its contents, because an import would lack changes made in memory.
+        The model file then contains the data itself instead of an import, because an import would
+        lack the changes made in memory.
         """
         is_data = not (
             callable(value) or isinstance(value, Enum | ModuleType) or type(value) is object
@@ -213,7 +215,7 @@ class Values(ABC):
         return self.stand_in_for(value) if home and is_own(sys.modules[home[0]]) else value
 
     def stand_in_for(self, value: object) -> object:
-        """Return a shallow copy, so that the value is written by its contents, not by reference."""
+        """Return a shallow copy, so that the file gets the value's contents, not a reference."""
         copied = copy.copy(value)
         self.copied |= {id(value): value, id(copied): copied}
         self._originals[id(copied)] = value
@@ -236,7 +238,7 @@ class Values(ABC):
             self._inside = outer
 
     def _fill(self, name: str, value: Any) -> None:
-        """Add statements that replace the items of a module part with its current items."""
+        """Add statements that refill another module's container with the items that it has now."""
         kind = next(
             container_type
             for container_type in (dict, set, list, deque)
@@ -261,8 +263,8 @@ class Values(ABC):
         Return None if the path is outside the folders that are copied for each run.
 
         A value such as `Path(__file__).parent / "out.csv"` thus refers to the run's copy, as it
-        does in an imported file. The literal path would make all runs write to the same file, and
-        would tie an archive to this machine.
+        does in an imported file. Keeping the absolute path would make all runs write to the same
+        file, and would tie an archive to this machine.
         """
         roots = [root for root in self._roots if f"{text}{os.sep}".startswith(f"{root}{os.sep}")]
         if not roots:
@@ -350,7 +352,7 @@ class Values(ABC):
         return name
 
     def _move_into_module(self, array: object, name: str) -> None:
-        """Copy an array's data into the module's array, if the array is a module part."""
+        """If an array belongs to another module, add statements that update that array in place."""
         existing = self.existing(array, name)
         if existing:
             self.add(f"{existing}[...] = {name}")

@@ -6,9 +6,9 @@
   (`imported_script.py`).
 - Any other model from a notebook or script is copied to a model file (`model_file.py`).
 
-The results never depend on the contents of the workspace. Stored experiments only influence the
-choice between forms that give the same results, so that an experiment from an earlier release can
-be continued (`earlier_runs.py`).
+The results never depend on the contents of the workspace. If several ways of getting the model give
+the same results, however, the stored experiments influence which way is chosen. This lets an
+experiment from an earlier release be continued (`earlier_runs.py`).
 
 Objects among the parameter values, such as `[greedy, cautious]`, are always written to a file. The
 settings then store their labels, and the file has a *lookup* function that returns the object for a
@@ -70,7 +70,7 @@ HAD_COPIES = "had copies of the model's variables, which may have changed their 
 
 @dataclass
 class Way:
-    """The overrides and lookups through which the runs get a model, with any warnings."""
+    """How the runs get a model: the overrides, the lookup functions, and any warnings."""
 
     overrides: list[str]
     lookups: dict[str, str] = field(default_factory=dict)
@@ -128,7 +128,7 @@ def _use_model_file(model: Any, file: ModelFile, files: ExitStack) -> Way:
 
 
 def _handle_stored_copies(way: Way, file: ModelFile, place: Place) -> Way:
-    """Handle stored experiments whose model file had copies where this file has references."""
+    """Handle stored experiments that copied objects which `file` looks up in their modules."""
     if Form.of(file.text) is Form.REFERENCES:
         stored = place.stored_forms(file.path)
         _handle_other_forms(way, Form.REFERENCES, stored, place, {Form.COPIES: HAD_COPIES})
@@ -138,12 +138,12 @@ def _handle_stored_copies(way: Way, file: ModelFile, place: Place) -> Way:
 def _handle_other_forms(
     way: Way, form: Form, stored: dict[str, Form], place: Place, suspect: dict[Form, str]
 ) -> None:
-    """Handle stored experiments that got the model in a different form than `form`.
+    """Handle stored experiments that imported the model from a kind of file other than `form`.
 
     If the experiment with the requested name has a different form, add an override that renames
-    that experiment. Otherwise, warn that earlier runs are not reused, provided that no stored
-    experiment has `form` yet and the form of the latest one is in `suspect`. `suspect` maps each
-    such form to the reason.
+    that experiment. Otherwise, warn that earlier runs are not reused, but only if two conditions
+    hold: no stored experiment has `form` yet, and the form of the latest experiment is a key of
+    `suspect`. The values of `suspect` are the reasons that the warning gives.
     """
     if stored.get(place.experiment, form) is not form:
         way.overrides.append("experiment.keep_old=true")  # otherwise the name is rejected as taken
@@ -167,8 +167,8 @@ class _ScriptWays:
         """Return the `Way` that gives the runs the same model and values as the script has.
 
         Raises:
-            UserError: The guarded code changes something that the model reads, and the model cannot
-                be copied.
+            UserError: The code under the `__main__` guard changes something that the model reads,
+                and the model cannot be copied.
         """
         script = self.script
         if script.changes:
@@ -209,8 +209,8 @@ class _ScriptWays:
     def _import_to_avoid_left_state(self) -> Way | None:
         """Import the model if a copy would include state from an earlier call of the model.
 
-        Return None if there is no such state, or if the guarded code may have modified other
-        variables too, since an import would miss those changes.
+        Return None if there is no such state, or if the code under the `__main__` guard may have
+        modified other variables too. An import would miss those changes.
         """
         script = self.script
         try:

@@ -42,14 +42,14 @@ def run_network(runs: int, *overrides: str, nodes: int = 50, steps: int = 50) ->
 
 
 def run_shape(shape: Shape, *overrides: str) -> Reading:
-    """Measure `quorumlab run` on a `Shape`, in a project that contains only the model's file."""
+    """Measure `quorumlab run` on a sweep, in a project that contains only the model's file."""
     file = Path(workloads.__file__)
     model = ("--model", f"{file.name}:{shape.model}")
     return run_program("-m", *model, *shape.overrides(), *overrides, files=[file])
 
 
 def run_calibration(runs: int, *overrides: str) -> Reading:
-    """Measure a calibration of a queue to its mean wait, without a noise model."""
+    """Measure a calibration that fits a queue model to a mean wait, without a noise model."""
     file = Path(workloads.__file__)
     with TemporaryFolder() as folder:
         data = Path(folder, "observed.csv")
@@ -67,7 +67,7 @@ class Programs:
     """Overrides for `quorumlab run`. They do not apply to references that run without quorumlab."""
 
     def cases(self) -> dict[str, Case]:
-        """Return the cases by the names under which they are chosen."""
+        """Return the cases, keyed by the names that select them on the command line."""
         cases = [
             self._everyday("mesa", "batch_run"),
             self._everyday("numpy", "pool_numpy"),
@@ -162,8 +162,9 @@ class Programs:
     def _calibrations(self) -> list[Case]:
         """Return the two cases that time a calibration.
 
-        The first compares a calibration with the same number of ordinary replicates. The second
-        compares a calibration that has ten times as many runs with the first calibration.
+        In the first case, the reference is an ordinary experiment with as many runs as the
+        calibration. In the second case, the calibration has ten times as many runs, and the
+        reference is the first calibration.
         """
         n = max(200, scaled(10_000, self.scale))
         settings = (NO_ISOLATION, *self.overrides)
@@ -228,7 +229,7 @@ SCHEDULED_NAMES = (
 )
 DEFAULT_NAMES = ("everyday_mesa", "everyday_numpy", *SCHEDULED_NAMES)
 DEFAULT_CASES = tuple(case for name in DEFAULT_NAMES for case in CASES if case.name == name)
-"""The other cases run only when requested by name."""
+"""The cases that run by default. The other cases run only when requested by name."""
 
 
 def choose_cases(

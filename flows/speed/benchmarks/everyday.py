@@ -1,6 +1,7 @@
 """Everyday sweeps, and the scripts that a user would write for them without quorumlab.
 
-Run a script with `python -m THIS_MODULE SHAPE SCALE`.
+Run a script with `python -m THIS_MODULE SHAPE SCALE`, where SHAPE is the name of a sweep in
+`SHAPES`.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ GRID = {
 
 
 class Sweep(NamedTuple):
-    """A grid over a model of `everyday_models`."""
+    """A grid of parameter values for one of the models in `everyday_models`."""
 
     model: str
     grid: dict[str, list[float]]
@@ -45,7 +46,8 @@ SHAPES = {
     ),
     "long": Sweep("Market", {"agents": [4000], "share": [0.1, 0.3, 0.5]}, 4, 500),
 }
-"""On a slow core, a run of `seconds` takes about 2 s, and one of `long` about 30 s."""
+"""On a slow core, one run takes about 2 s in the sweep `seconds`, and about 30 s in the sweep
+`long`."""
 
 
 def arguments(shape: str, scale: float) -> list[str]:
@@ -58,7 +60,7 @@ def arguments(shape: str, scale: float) -> list[str]:
 
 
 def batch_run(shape: str, scale: float) -> pd.DataFrame:
-    """Return the rows of Mesa's `batch_run` on all processors."""
+    """Run a sweep with Mesa's `batch_run` on all processors, and return the rows."""
     import mesa
     import pandas as pd
 

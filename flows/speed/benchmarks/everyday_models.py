@@ -20,24 +20,27 @@ def outbreak(beta: float = 0.3, seed: int = 0) -> dict[str, int]:
 
 
 class Resident(CellAgent):  # type: ignore[misc]
-    """Moves while too few neighbours are of its group."""
+    """An agent that keeps moving as long as too few of its neighbours belong to its group."""
 
     group = 0
     is_happy = False
 
     def look(self) -> None:
-        """Count the neighbours."""
+        """Decide whether enough neighbours belong to this resident's group."""
         groups = [other.group for other in self.cell.neighborhood.agents]
         self.is_happy = groups.count(self.group) >= self.model.homophily * max(1, len(groups))
 
     def step(self) -> None:
-        """Move to any empty cell."""
+        """If the resident is unhappy, move to a random empty cell."""
         if not self.is_happy:
             self.move_to(self.model.grid.select_random_empty_cell())
 
 
 class Town(Model):  # type: ignore[misc]
-    """Schelling's model of segregation. Mesa's own example has other arguments in each version."""
+    """Schelling's model of segregation.
+
+    Mesa's example of this model is not used, because its arguments differ between Mesa versions.
+    """
 
     def __init__(
         self, homophily: float = 0.4, density: float = 0.8, seed: int | None = None
@@ -60,7 +63,7 @@ class Town(Model):  # type: ignore[misc]
         self._look()
 
     def step(self) -> None:
-        """Let the unhappy move. The run ends when there are none."""
+        """Move the unhappy residents. The run ends when all residents are happy."""
         self.agents.shuffle_do("step")
         self._look()
         self.running = self.happy < len(self.agents)
@@ -72,12 +75,12 @@ class Town(Model):  # type: ignore[misc]
 
 
 class Trader(CellAgent):  # type: ignore[misc]
-    """Walks about, and bets with a trader in its cell."""
+    """An agent that walks about, and bets with a trader in the same cell."""
 
     wealth = 1.0
 
     def step(self) -> None:
-        """Move, and win or lose a share of the poorer one's wealth."""
+        """Move, and win or lose a share of the poorer trader's wealth."""
         self.move_to(self.cell.neighborhood.select_random_cell())
         other = self.random.choice(self.cell.agents)
         stake = self.model.share * min(self.wealth, other.wealth) * self.random.choice((-1, 1))
@@ -86,7 +89,7 @@ class Trader(CellAgent):  # type: ignore[misc]
 
 
 class Market(Model):  # type: ignore[misc]
-    """A model of the size of published ones: thousands of agents, and a run takes seconds."""
+    """A model as large as published models: it has thousands of agents, and a run takes seconds."""
 
     def __init__(self, agents: int = 1000, share: float = 0.2, seed: int | None = None) -> None:
         super().__init__(rng=seed)

@@ -34,7 +34,7 @@ class Case:
     unit: str
     sample: Callable[[], Reading | tuple[float, float]]
     reference: Case | None = None
-    """Measured alternately with this case. Their ratio is comparable between machines."""
+    """Measured alternately with this case. The ratio of the two is comparable between machines."""
     warm_up: Callable[[], object] | None = None
     """A smaller version of `sample`, to fill caches. By default, one full sample is discarded."""
 

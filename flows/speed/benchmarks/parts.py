@@ -1,6 +1,7 @@
-"""Parts of quorumlab that are timed in this process, and their references.
+"""Time components of quorumlab in this process, and time reference work to compare them with.
 
-A reference is the time that NumPy takes to draw the same amount of random numbers.
+The reference for a simulation is the time that NumPy takes to draw as many random numbers as the
+simulation uses.
 """
 
 from __future__ import annotations

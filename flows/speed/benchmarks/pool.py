@@ -29,7 +29,7 @@ def one_run(job: tuple[str, dict[str, float], int, int | None]) -> list[dict[str
 
 
 def run_in_pool(shape: Shape) -> None:
-    """Execute all runs of a shape, and write `results.parquet`."""
+    """Execute all runs of a sweep, and write `results.parquet`."""
     import pandas as pd  # not in workers, which import this module again on macOS
 
     jobs = [

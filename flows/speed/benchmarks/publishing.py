@@ -85,7 +85,10 @@ def publish_report(
 
 
 def _metrics(report: Mapping[str, Any]) -> dict[str, float]:
-    """Return the median of each result under its name, and its other figures as NAME.FIGURE.
+    """Return the MLflow metrics of a report.
+
+    The median of each result is logged under the result's name, and its other statistics as
+    NAME.STATISTIC.
 
     A result's name contains the settings that differ from the model's defaults, so an edit of the
     model can change the name. The points of a scheduled experiment are therefore also logged by

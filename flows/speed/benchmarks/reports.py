@@ -99,8 +99,8 @@ def compare_reports(
 ) -> dict[str, Change]:
     """Return the change of each case between two reports.
 
-    If both reports have a case's ratios to its reference, the ratios are compared, because they do
-    not depend on the machine.
+    If both reports contain the ratios between a case and its reference, these ratios are compared,
+    because they do not depend on the machine.
 
     Raises:
         UserError: one of the reports measures a user's model.
@@ -134,7 +134,9 @@ def changes(
 
 
 def trend(medians: Sequence[float]) -> str:
-    """Classify the trend of medians, given oldest first (Theil-Sen, Kendall).
+    """Classify the trend of the medians, using the Theil-Sen slope and Kendall's tau test.
+
+    The oldest median must come first.
 
     >>> trend([1.0, 1.1, 1.2, 1.3, 1.4, 1.5]), trend([1.0, 1.1, 1.0, 1.1, 1.0]), trend([1.0])
     ('degrading', 'stable', '')

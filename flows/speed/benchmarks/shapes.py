@@ -1,4 +1,4 @@
-"""Five shapes of sweeps that are typical of users' workloads."""
+"""Five kinds of sweeps, called *shapes*, that are typical of users' workloads."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def scaled(count: int, scale: float) -> int:
 
 
 def shapes(scale: float = 1) -> dict[str, Shape]:
-    """Return the shapes by name.
+    """Return the benchmark's sweeps (*shapes*) by name.
 
     `scale` multiplies the number of points in the shape `points`, the number of steps in the shape
     `series`, and the number of replicates in the other shapes.

@@ -1,9 +1,9 @@
 """The sweep `start`, written without quorumlab in the way that each library's guide recommends.
 
 Run it with `python -m THIS_MODULE SCALE`. The script simulates in a process pool, stores the steps
-in SQLite, checks them with Great Expectations, draws four heat maps and logs each point to MLflow,
-as tasks of a Prefect flow. The runs are so short that most of the time goes into starting these
-libraries, which makes the script a fair reference for quorumlab's start-up time.
+in SQLite, checks them with Great Expectations, draws four heat maps and logs each point to MLflow.
+These stages are tasks of a Prefect flow. The runs are so short that most of the time goes into
+starting these libraries, which makes the script a fair reference for quorumlab's start-up time.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ def draw(means: pd.DataFrame) -> None:
 
 
 def publish(steps: pd.DataFrame) -> None:
-    """Log the mean curves of each point as a run of MLflow."""
+    """Log the mean curves of each point as an MLflow run."""
     from mlflow import MlflowClient
     from mlflow.entities import Metric, Param
 
@@ -106,7 +106,7 @@ def publish(steps: pd.DataFrame) -> None:
 
 
 def main(scale: float) -> None:
-    """Do the whole job in the current folder.
+    """Run all stages of the script in the current folder.
 
     The databases of Prefect and MLflow start as copies of templates, as they do in quorumlab.
     """

@@ -1,11 +1,14 @@
-"""The models of the benchmark's shapes. They stand for a user's, and import nothing of quorumlab."""
+"""The models that the sweeps in `shapes.py` run.
+
+They stand in for a user's models, and import nothing from quorumlab.
+"""
 
 import time
 from random import Random
 
 
 def queue(speed: float = 1.2, seed: int = 0, arrivals: float = 1.0) -> dict[str, float]:
-    """Mean wait of 2,000 customers at one server: about a millisecond."""
+    """Return the mean wait of 2,000 customers at one server. A call takes about a millisecond."""
     rng = Random(seed)  # noqa: S311
     wait = 0.0
     total = 0.0
@@ -24,7 +27,7 @@ def uneven(size: int = 1, seed: int = 0) -> dict[str, float]:
 
 
 class Towns:
-    """An epidemic in ten towns of 100 people: ten metrics a step."""
+    """An epidemic in ten towns of 100 people each. The model reports ten metrics per step."""
 
     def __init__(self, rate: float = 0.3, seed: int = 0) -> None:
         self.rng = Random(seed)  # noqa: S311

@@ -20,14 +20,14 @@ MAX_SECONDS = 30.0
 
 
 class _TimeIsOver(Exception):
-    """Raised to end a rehearsal that takes too long."""
+    """Raised if the model takes too long to check a point (see `notes_on`)."""
 
 
 def notes_on(trial: TriedRun, settings: ModelSettings) -> list[Note]:
     """Return the model's notes on a point.
 
-    If the point's runs are short enough, these include the notes from a *rehearsal*, in which the
-    model may simulate the point again to check it.
+    If the point's runs are short enough, the result includes the notes from a *rehearsal*, in which
+    the model may check the point by simulating it again.
 
     Raises:
         QuorumlabError: a run fails.

@@ -20,7 +20,7 @@ SAMPLED_SECONDS = 6.0
 The longest trial is not counted, so that one slow point does not prevent the other trials.
 """
 MAX_SECONDS = 30.0
-"""A run without steps is abandoned when the trials have taken this long."""
+"""When the trials have taken this long, even a run that has reported no steps is abandoned."""
 NEGLIGIBLE_SECONDS = 5.0
 """If all runs together take less than this, start-up time dominates. Rough estimates of the run
 times are then enough."""
@@ -77,7 +77,8 @@ def _time_in_batches(
 ) -> dict[int, TriedRun]:
     """Return corrected trials for the points whose runs are faster in a batch.
 
-    A few points are timed in a batch. The others are assumed to have the median speedup.
+    A few points are timed in a batch. The other points are assumed to have the median speedup of
+    those few.
     """
     batches = {
         point: _choose_batch([spec.resolved() for spec in runs[point][:BATCH_RUNS]], trial)

@@ -20,7 +20,7 @@ class Stopwatch:
         self._compiling: Any = None
 
     def seconds(self) -> float:
-        """Return the time so far, without compiling."""
+        """Return the elapsed time, excluding compile time."""
         return time.monotonic() - self._began - self.compile_seconds()
 
     def compile_seconds(self) -> float:
@@ -30,7 +30,7 @@ class Stopwatch:
 
     @contextmanager
     def without_compiling(self) -> Iterator[None]:
-        """Leave out the time that Numba spends on compiling in this process during the block."""
+        """During the `with` block, exclude Numba's compile time in this process from `seconds`."""
         if "numba" not in sys.modules:  # the model does not use Numba, and the import is slow
             yield
             return

@@ -1,4 +1,4 @@
-"""Measure how much disk space runs need, by writing their trials to a temporary ledger."""
+"""Measure how much disk space runs need, by writing a few tried runs to a temporary ledger."""
 
 from __future__ import annotations
 
@@ -33,7 +33,10 @@ class Stored(NamedTuple):
 
 
 def measure_storage(trials: Mapping[int, TriedRun]) -> dict[int, Stored]:
-    """Return the disk space of one run of each point. Trials without segments are left out."""
+    """Return the disk space of one run of each point.
+
+    A point is left out if its trial has produced no segments (groups of steps) to store.
+    """
     complete = {point: trial for point, trial in trials.items() if trial.segments}
     with ExitStack() as stack:
         folder = Path(stack.enter_context(TemporaryFolder()))

@@ -1,7 +1,8 @@
-"""The time, memory and disk space of a whole command, from trials of its runs.
+"""Estimate the time, memory and disk space of a whole command, from a few tried runs.
 
-Trials measure the model and the ledger. The overhead of quorumlab and its libraries is in the
-constants below, which `tests/benchmarks/estimates.py` checks against real commands.
+The tried runs give the cost of the model and the ledger. The overhead of quorumlab and its
+libraries is in the constants below, which `tests/benchmarks/estimates.py` checks against real
+commands.
 """
 
 from __future__ import annotations
@@ -117,7 +118,9 @@ def estimate(
 def _interpolate_points(
     tried: Mapping[int, float], sizes: NDArray[np.float64]
 ) -> NDArray[np.float64]:
-    """Interpolate a quantity from the tried points to all points. The shape is `[n_points]`.
+    """Interpolate a quantity from the tried points to all points.
+
+    The result is an array of shape `[n_points]`.
 
     The quantity is assumed to be proportional to `sizes`.
 
@@ -177,8 +180,8 @@ def _runs_at_once(config: ExperimentConfig, plan: Plan) -> list[int]:
 def _model_mb(trials: Mapping[int, TriedRun], own_mb: float) -> float:
     """Return the memory that the model adds to a worker.
 
-    If the model has a separate process, its memory is counted twice, because that process is forked
-    for each run.
+    If the model runs in a separate process, the memory of that process is counted twice, because
+    the process is forked for each run.
     """
     separate_mb = max((trial.model_mb for trial in trials.values()), default=0.0)
     return 2 * separate_mb or max(0.0, own_mb - WORKER.memory_mb)

@@ -83,7 +83,7 @@ class _Observer:
         """
 
     def seconds(self) -> float:
-        """Return the elapsed time, including compile time only if each run may have to compile."""
+        """Return the elapsed time. Compile time counts only if each run may have to compile."""
         # The built-in model compiles each function once. A plug-in may compile again in every run.
         compiles_once = type(self._model).__module__.startswith("quorumlab.")
         return self.stopwatch.seconds() + (0 if compiles_once else self.stopwatch.compile_seconds())
@@ -122,7 +122,7 @@ class _Observer:
 
 
 def warm_up(spec: RunSpec) -> None:
-    """Load or compile a model, which a worker does only once."""
+    """Load or compile a model before it is timed, because a worker does that work only once."""
     spec.model.check(spec.config)
     if Rehearsing.of(spec.model).is_first_step_slow:
         simulation = spec.model.start(spec.config, [Replicate(spec.seed, 0)], ExecutionOptions())
@@ -130,7 +130,7 @@ def warm_up(spec: RunSpec) -> None:
 
 
 def try_run(spec: RunSpec, deadline: float) -> TriedRun:
-    """Simulate a run, or its first steps. `deadline` is on the clock of `time.monotonic`.
+    """Simulate a run, or its first steps. `deadline` is a `time.monotonic()` value.
 
     Raises:
         QuorumlabError: the run fails.
