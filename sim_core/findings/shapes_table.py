@@ -16,7 +16,10 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.formatting import distinct, some
-from quorumlab.sim_core.analysis.comparison.sweeps.clauses import condition_in_words
+from quorumlab.sim_core.analysis.comparison.sweeps.clauses import (
+    condition_in_words,
+    with_source_of_means,
+)
 from quorumlab.sim_core.analysis.comparison.sweeps.curve_claims import (
     CurveClaim,
     FactorClaim,
@@ -78,12 +81,12 @@ def _of_one(layout: Layout, factor: Factor, claim: FactorClaim) -> str:
     if isinstance(claim, MovingTurn):
         words = f"{claim.shape} at a value that moves with {claim.partner}"
     else:
-        words = _shape_and_means(factor, claim)
+        words = _shape_and_means(layout, factor, claim)
     conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
     return f"{words}, where {conditions}" if conditions else words
 
 
-def _shape_and_means(factor: Factor, claim: CurveClaim) -> str:
+def _shape_and_means(layout: Layout, factor: Factor, claim: CurveClaim) -> str:
     means = distinct([mean.value for mean in claim.landmarks])
     scope = " overall" if claim.is_overall else " on average" if claim.is_average else ""
     if claim.shape in MONOTONE_SHAPES:
@@ -94,7 +97,8 @@ def _shape_and_means(factor: Factor, claim: CurveClaim) -> str:
         levels = [factor.text(mean.level) for mean in claim.landmarks]
         ends = [f"{mean} at {level}" for mean, level in zip(means, levels, strict=True)]
         parts = [f"{'varies' if factor.is_number else 'differs'}{scope}", " to ".join(ends)]
-    return ", ".join(filter(None, parts))
+    shape, quoted = parts
+    return ", ".join(filter(None, [shape, with_source_of_means(layout, claim, quoted)]))
 
 
 def _of_several(claims: Sequence[FactorClaim]) -> str:

@@ -31,7 +31,11 @@ def methods_of(
         config: The experiment's configuration.
         origin: The provenance of the results.
     """
-    sentences = [_describe_model(records, config, origin), *found.methods]
+    sentences = [
+        _describe_model(records, config, origin),
+        *_describe_outcomes(config),
+        *found.methods,
+    ]
     if 0 < len(origin.fixed) <= MAX_NAMED:
         sentences.append(f"All runs had {equations(origin.fixed)}.")
     n_lost = origin.planned - origin.finished
@@ -42,6 +46,16 @@ def methods_of(
     cited = {sentence.source for sentence in sentences if isinstance(sentence, Cited)}
     references = [full for short, full in REFERENCES.items() if short in cited]
     return Methods(" ".join(map(str, sentences)), references)
+
+
+def _describe_outcomes(config: ExperimentConfig) -> list[str]:
+    """Return a sentence with the formulas of the named outcomes, if there are any."""
+    formulas = [
+        f"{name} = {definition.formula}"
+        for name, definition in config.named_outcomes.items()
+        if definition.formula != name
+    ]
+    return [f"For each run, we computed {'; '.join(formulas)}."] if formulas else []
 
 
 def _describe_model(records: Sequence[RunRecord], config: ExperimentConfig, origin: Origin) -> str:

@@ -103,6 +103,15 @@ class TradeOff:
             more = f"; and {len(priced) - MAX_STEPS} more steps" if priced[MAX_STEPS:] else ""
             named = tuple(option.label for tied in shown for option in tied)
             yield Claim(f"each unit of {effect} {how} costs {'; then '.join(steps)}{more}", named)
+        left = [option for option in self.options if not option.dominated_by]
+        trading = []
+        if not self.is_priced and len(self.options) > 2 and self.is_shown:
+            labels = [option.label for option in left]
+            trading = [Claim(f"{some(labels)} trade {cost} against {effect}", first_few(labels))]
+        # Among many dominated points, the first two are an arbitrary choice and must not lead.
+        has_many_dominated = len(dominated) > MAX_DOMINATED
+        if has_many_dominated:
+            yield from trading
         first = [pair for pair in dominated[:MAX_DOMINATED] if self.certainty[pair[0]] is not None]
         for label, winner in first:
             yield Claim(
@@ -114,13 +123,11 @@ class TradeOff:
         if rest:
             words = "also dominated" if first else "dominated"
             yield Claim(f"{words} on average: {some(rest)}", first_few(rest))
-        left = [option for option in self.options if not option.dominated_by]
         bent = [option.label for option in left if not option.is_on_frontier]
         if self.is_priced and bent:
             yield Claim(f"at no price is the best on average: {some(bent)}", first_few(bent))
-        elif not self.is_priced and len(self.options) > 2 and self.is_shown:
-            labels = [option.label for option in left]
-            yield Claim(f"{some(labels)} trade {cost} against {effect}", first_few(labels))
+        if not has_many_dominated:
+            yield from trading
 
     def to_json(self) -> dict[str, Any]:
         """Return the trade-off as JSON-compatible values."""

@@ -61,6 +61,15 @@ def swept(tmp_path, monkeypatch):
     return call("run", "-m", *STUDY, "script.x=0,0.25,0.5,0.75,1", *QUICK, columns=100).out
 
 
+def test_methods_give_the_formulas_of_named_outcomes(tmp_path, monkeypatch):
+    install(monkeypatch, jump)
+    monkeypatch.chdir(tmp_path)
+    outcomes = ["outcomes.weekly=7*cases:lower", "outcomes.cases=cases"]
+    call("run", "-m", *STUDY, "script.x=0,0.5,1", *outcomes, *QUICK)
+    methods = (quorumlab.load("e").folder / "paper/methods.md").read_text()
+    assert "For each run, we computed weekly = 7*cases." in methods.replace("\\", "")
+
+
 def test_every_way_of_asking_gets_the_same_answer(swept):
     answer, results = (
         "cases rises with script.x (2 to 102), mostly between 0.5 and 0.75",

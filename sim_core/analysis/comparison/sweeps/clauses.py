@@ -54,6 +54,7 @@ def clause_of_claims(layout: Layout, claims: Sequence[FactorClaim], *, is_small:
 def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bool) -> str:
     factor = layout.factor(claim.factor)
     words, aside = _shape_and_means(factor, claim, is_small=is_small and not claim.where)
+    aside = with_source_of_means(layout, claim, aside)
     if claim.is_average and not claim.is_overall:  # "overall" says that too
         words += " on average"
     if claim.where:
@@ -86,6 +87,14 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
             f"and most where {partner.name} is {value_in_words(partner, most.level)} ({span})"
         )
     return ", ".join(parts)
+
+
+def with_source_of_means(layout: Layout, claim: CurveClaim, means: str) -> str:
+    """Return a claim's quoted means, and where they hold if they come from only some of its lines."""
+    if not (means and claim.quoted_where):
+        return means
+    conditions = " and ".join(condition_in_words(layout, each) for each in claim.quoted_where)
+    return f"{means} where {conditions}"
 
 
 def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tuple[str, str]:

@@ -69,6 +69,8 @@ class CurveClaim:
     """The earliest and the latest threshold, if the change happens at other values in other slices."""
     strongest: Strongest | None = None
     has_waves: bool = False
+    quoted_where: tuple[Condition, ...] = ()
+    """The lines from which `landmarks` come, if other lines of the claim lack one of these values."""
 
     @property
     def conditions(self) -> set[str]:

@@ -29,6 +29,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import starmap
 
 import numpy as np
 
@@ -341,6 +342,7 @@ class _Describer:
             has_waves=shape == Shape.DIFFERS
             and self._factor.is_number
             and has_waves(curve.judged.values),
+            quoted_where=tuple(starmap(Condition, curve.quoted_only_where(places).items())),
         )
         if shape == Shape.DIFFERS and turn is not None:
             # Slices whose best values cannot be told apart are joined, so that noise is not told as

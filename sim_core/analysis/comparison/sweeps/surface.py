@@ -148,3 +148,18 @@ class Curve:
         moves = np.diff(self.means.values[list(places)])
         is_shown = (np.diff(quoted) * moves > moves**2 / 4).all()
         return (quoted * surface.scale).tolist() if is_shown else []
+
+    def quoted_only_where(self, places: Sequence[int]) -> dict[str, tuple[Any, ...]]:
+        """Return the values of other factors from which `quoted` takes its means, if not from all.
+
+        For example, a control point extends one line of a grid. Only that line has both ends of the
+        curve, so the quoted means are that line's.
+        """
+        codes = self.surface.codes[self.cells]
+        used = codes[self.term.lines_through(places).ravel()]
+        conditions = {}
+        for axis, factor in enumerate(self.surface.layout.factors):
+            levels = np.unique(used[:, axis])
+            if axis != self.axis and 0 < len(levels) < len(np.unique(codes[:, axis])):
+                conditions[factor.name] = tuple(factor.levels[code] for code in levels)
+        return conditions

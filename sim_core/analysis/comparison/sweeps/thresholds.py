@@ -33,6 +33,8 @@ changes little.
 """
 NOTHING_LEFT = 0.01
 """Above this share, a stretch that halves or doubles is not flat, however low it lies."""
+STRAIGHT = 0.02
+"""A curve is straight if no mean is further than this share of the change from the line between its ends."""
 HALF = 0.47
 """The share that counts as half. It is a little less, so that a change of exactly one half is named."""
 NEARLY_HALF = 0.42
@@ -76,7 +78,7 @@ def stretches_of(curve: Curve) -> list[Stretch]:
     """Return the flat ends of a rising or falling curve, and where it changes most, in their order."""
     levels = curve.levels
     last = len(curve.levels) - 1
-    if last < 2:
+    if last < 2 or _is_straight(curve):
         return []
     flat_starts = (Stretch(Part.FLAT_UP_TO, levels[0], x) for x in levels[last - 1 : 0 : -1])
     flat_ends = (Stretch(Part.FLAT_FROM, x, levels[-1]) for x in levels[1:last])
@@ -98,6 +100,18 @@ def stretches_of(curve: Curve) -> list[Stretch]:
         next((s for s in own if holds(s, curve)), None) for own in (flat_starts, steep, flat_ends)
     )
     return [stretch for stretch in found if stretch is not None]
+
+
+def _is_straight(curve: Curve) -> bool:
+    """Return whether the means lie on a straight line over the factor's values.
+
+    Stretches are counted in levels. Where the levels are unevenly spaced, the short steps of a straight
+    line would otherwise pass for a flat stretch, and its long steps for a threshold.
+    """
+    values = curve.means.values
+    positions = curve.positions
+    line = np.interp(positions, positions[[0, -1]], values[[0, -1]])
+    return bool(np.abs(values - line).max() <= STRAIGHT * abs(values[-1] - values[0]))
 
 
 def jump_beside_a_turn(curve: Curve) -> Stretch | None:

@@ -84,6 +84,33 @@ def test_where_the_change_happens(means, words):
     assert f"rises with a (0 to 100), {words}" in sentence(lambda a: means[a], 0, a=range(8))
 
 
+@pytest.mark.parametrize("speeds", [[1.1, 1.2, 1.5, 2, 3], [0.003, 0.03, 0.3, 1, 2, 3]])
+def test_straight_line_over_uneven_values_has_no_threshold(speeds):
+    found = sentence(lambda speed: 10 * speed, 0, speed=speeds)
+    assert found == f"y rises with speed ({10 * speeds[0]:g} to 30)"
+
+
+def test_means_of_one_extended_line_say_which_line():
+    points = [*grid(a=[1, 2, 3], b=[1, 2, 3]), {"a": 0, "b": 3}]
+    runs = runs_of(lambda _, a, b: 10 * a + b, points)
+    assert answer_of(report_of(runs)).texts[0] == (
+        "y rises with a (3 to 33 where b is 3); rises with b (21 to 23)"
+    )
+
+
+def test_sweep_names_the_points_that_trade_and_not_one_of_many_dominated():
+    rng = np.random.default_rng(1)
+
+    def shop(_, speed, waste):
+        return {"wait": 12 / speed + waste + rng.normal(0, 0.05), "price": 10 * speed}
+
+    runs = runs_of(shop, grid(speed=[1, 2, 3], waste=[0, 1, 2]))
+    report = report_of(runs, metrics=("wait:lower", "price:lower"), with_verdicts=True)
+    assert answer_of(report).texts[-1] == (
+        "speed-3_waste-0, speed-2_waste-0 and speed-1_waste-0 trade wait against price"
+    )
+
+
 def test_peak_with_a_jump():
     means = [0, 1, 100, 97, 90, 80, 70]
     assert sentence(lambda a: means[a], 0, a=range(7)).endswith("with a jump between 1 and 2")
