@@ -69,7 +69,7 @@ def _restore(files: RunFiles, row: RunRow, spec: RunSpec | None) -> None:
     names = _lost_table_names(files, row)
     folder = files.of(row.run_key, row.horizon, row.attempt)
     if differing := set(names).intersection(differing_tables(row.details, last.details)):
-        raise UserError(f"its repetition gives other cells in {listed(sorted(differing))}")
+        raise UserError(f"repeating the run gives different values in {listed(sorted(differing))}")
     for name in names:
         file = table_file(name, descriptions(last.details))
         content = last.files.get(file) or last.large_files[file].path.read_bytes()

@@ -78,7 +78,8 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
     if largest.share_of_limit > 1 and largest.is_chosen and largest.kept > largest.least:
         every = math.ceil(2 * largest.share_of_limit * largest.whole / largest.kept)
         raise ConfigurationError(
-            f"the tables of one run would be {largest.share_of_limit:.1f} times as large as a run may have",
+            f"the tables of one run would be {largest.share_of_limit:.1f} times as large as the "
+            "limit for a run",
             key="collect.every",
             advice=f"Keep fewer steps, as with collect.every={every}",
         )

@@ -26,8 +26,9 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
 
     if points:
         raise ConfigurationError(
-            "a calibration has one point. Leave out the sweep, the design and the points of the study. "
-            "Run them afterwards, with uncertainty.table=NAME_OF_THE_CALIBRATION"
+            "a calibration has one point. Leave out the sweep, the design and the points of the "
+            "study. Run those points after the calibration, with "
+            "uncertainty.table=NAME_OF_THE_CALIBRATION"
         )
     file = project_folder() / Path(settings.data).expanduser()
     named_columns = [*(settings.rows or settings.columns or filter(None, [settings.time]))]

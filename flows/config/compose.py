@@ -118,7 +118,8 @@ def compose_experiment(
         config = experiment_config(base)
         if config.optimise.factors:
             raise IsOptimisation(
-                "optimise.factors: quorumlab optimise chooses the points of an optimisation"
+                "optimise.factors: this setting is for an optimisation. Start it with `quorumlab "
+                "optimise`, which chooses the points"
             )
         scenarios = scenarios_of(config, config_name, common, sweeps, study, parts_of_sweeps)
         _warn_of_replaced(overrides, study)
@@ -225,8 +226,8 @@ def compose_optimisation(
         config = experiment_config(values).model_copy(update=workspace)
         if study or len(sweeps) > 1 or config.design.kind != "none":
             raise ConfigurationError(
-                "an optimisation chooses its points itself: leave out points of a study and "
-                "design, and put what varies into optimise.factors"
+                "an optimisation chooses its points itself: leave out the design, any sweep and "
+                "the study's points, and put the settings to vary into optimise.factors"
             )
         config = with_callers_mlflow(config, overrides)
         config = with_command(with_table_of_draws(config, [{}]), typed, _flags(config_name))

@@ -44,8 +44,9 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
         needed = needed_interpolations(maker.composed(row), [*factors, *config.drawn_keys])
         if needed.get("texts") != config.interpolations.get("texts"):
             raise ConfigurationError(
-                "the choices of a group differ in their interpolations of searched or drawn keys. "
-                "Move those into the study, or make one search for each choice",
+                "the options of a config group differ in their interpolations of searched or "
+                "drawn keys. Move those interpolations into the study, or run one search for each "
+                "option",
                 key=PLACE,
             )
     choices = {

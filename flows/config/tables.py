@@ -278,8 +278,9 @@ def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | No
         # key.
         if known[keys[0]] not in set(cells.frame[name]):
             raise ConfigurationError(
-                f"{path}: column {shown(name)} could set {keys[0]}, or only name the rows. Call it "
-                f"{keys[0].removeprefix('parameters.')} to set it, or label to name them"
+                f"{path}: column {shown(name)} could set {keys[0]}, or only name the rows. To set "
+                f"that key, rename the column to {keys[0].removeprefix('parameters.')}. To name "
+                "the rows, rename it to `label`"
             )
     return None
 

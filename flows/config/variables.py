@@ -68,8 +68,8 @@ def take_variables(job: dict[str, Any]) -> dict[str, Any]:
     for name, value in job["env_set"].items():
         if OF_A_LAUNCHER.search(value):
             raise ConfigurationError(
-                "runs have no job number, because experiments share them. Give each point its "
-                "value, or refer to a parameter",
+                "runs have no job number, because several experiments can share a run. Set this "
+                "variable for each point, or let it refer to a parameter",
                 key=f"{ENV_SET}.{name}",
             )
     variables = {"env_set": job["env_set"], "env_copy": copied}

@@ -109,8 +109,8 @@ def _checked_config(config: ExperimentConfig, points: list[Point]) -> Experiment
         for key in ("sbatch", "array_sbatch"):  # such options can write files and start programs
             if getattr(config.executor, key):
                 raise ConfigurationError(
-                    f"executor.{key}: a form cannot set this. Put it into a study, or into "
-                    "QUORUMLAB_OVERRIDES for the forms of models"
+                    f"executor.{key}: a form cannot set this. Put it into a study. For a model's "
+                    "form, put it into QUORUMLAB_OVERRIDES"
                 )
         config = config.model_copy(update={"executor": preferring_ray(config.executor)})
     return config

@@ -115,7 +115,8 @@ class Arguments:
         if seeds:
             if self.settings["replicates"] is not None:
                 raise ConfigurationError(
-                    f"parameters has {seeds[0]}, whose values are the replicates. Remove it, or replicates"
+                    f"parameters has {seeds[0]}, whose values are the replicates. Remove either "
+                    f"{seeds[0]} or the argument `replicates`"
                 )
             setting_overrides += [
                 f"seed_parameter={seeds[0]}",
@@ -164,7 +165,8 @@ class Arguments:
         if other_rows:
             arguments = "parameters" if self.intervention is None else "parameters and intervention"
             raise ConfigurationError(
-                f"{arguments}: expected one value for each. Put what varies into factors"
+                f"{arguments}: expected one value for each name. Put the settings that vary into "
+                "`factors`"
             )
         return overrides, row
 

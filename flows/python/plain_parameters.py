@@ -200,7 +200,8 @@ class Parameters:
         # it can convert. Fill the empty cells with the default.
         if name not in self.defaults:
             raise ConfigurationError(
-                f"parameters: {name} takes objects, so every part or row needs a value of it. Add one"
+                f"parameters: {name} takes objects and has no default, so every dictionary or row "
+                "must give it a value. Add the missing values"
             )
         self.columns[name] = [self.defaults[name] if v is EMPTY else v for v in values]
         self.literals = [other for other in self.literals if other != name]

@@ -302,8 +302,8 @@ class Results(RunData, ResultCharts):
 
             if baseline is not None:
                 raise UserError(
-                    "against compares each point with the same point of the earlier results. "
-                    "Leave out baseline"
+                    "`against` compares each point with the same point of the earlier results. "
+                    "Leave out `baseline`"
                 )
             return changes_frame(
                 self.folder.parents[1],
@@ -404,7 +404,10 @@ class Results(RunData, ResultCharts):
             'tills-2 is better in wait: ...'
         """
         if isinstance(baseline, Results):
-            raise UserError("report takes the label of a point. For two results, use compare")
+            raise UserError(
+                "report() takes the label of a point as its baseline. To compare two results, use "
+                "compare()"
+            )
         question = replace(Question.of(self.config), with_bands=False)
         if smallest_effect is not None:
             question = replace(question, smallest=SmallestEffect(smallest_effect))

@@ -46,9 +46,9 @@ def refuse_what_does_not_fit(
         run_mb = Sizing.of(load_model(config.model)).memory_mb(config)
         if run_mb * n_at_once > limit:
             raise ConfigurationError(
-                f"a run of size {size:,} needs about {run_mb:,.0f} MiB, {n_at_once} at once "
-                f"{run_mb * n_at_once:,.0f} MiB, but {source} {limit:,.0f}. Lower the size or "
-                "executor.num_cpus, or raise limits.max_estimated_mb"
+                f"a run of size {size:,} needs about {run_mb:,.0f} MiB, so running {n_at_once} at "
+                f"once needs {run_mb * n_at_once:,.0f} MiB, but {source} {limit:,.0f}. Lower the "
+                "size or executor.num_cpus, or raise limits.max_estimated_mb"
             )
 
 

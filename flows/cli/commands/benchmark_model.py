@@ -93,7 +93,7 @@ def benchmark_model(
     plan = plan_of(config, points)
     if len(plan.labels) > MAX_POINTS:
         raise UserError(
-            f"a benchmark times each point, and these settings have {len(plan.labels):,}",
+            f"a benchmark times each point, and these settings have {len(plan.labels):,} points",
             advice=f"Choose up to {MAX_POINTS}, with --model and KEY=VALUE in place of the study",
         )
     if config.tracking.kind != "off":

@@ -70,8 +70,8 @@ def compare_against(
         raise UserError(f"{new} would be compared with itself. Use: compare NEW --against OLD")
     if name := _first_exploring_experiment(ledger, old, new):
         raise UserError(
-            f"{name} has chosen its own points, so they cannot be paired. For its result: "
-            f"quorumlab resume {name}"
+            f"{name} has chosen its own points, so they cannot be paired with the points of "
+            f"another experiment. To see its result: quorumlab resume {name}"
         )
     experiments = [find_experiment(ledger, name) for name in (old, new)]
     metrics, notes = with_tables(ledger, [old, new], metrics, group)

@@ -175,7 +175,10 @@ def _user_model_files(
     with chdir(folder if is_in_folder else "."):
         registered = registration(choose_model(model, python))
     if not isinstance(registered.config, ExternalSettings):
-        raise UserError(f"--model {model} is installed already. Name yours as FILE.py:NAME")
+        raise UserError(
+            f"--model {model} is installed already, so it is not a model of your own. Name "
+            "your model as FILE.py:NAME"
+        )
     is_one_file = binding_of(registered.config).kind == "script"
     name = _model_name(
         parts[1] if parts else Path(model).stem if is_one_file else folder.resolve().name

@@ -356,5 +356,6 @@ def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:
                     return spec
     raise UserError(
         f"run {run_key[:12]} cannot be replayed: the code of the model, a data file or the way "
-        "quorumlab runs it has changed since; use the commit and packages that summary.json names"
+        "quorumlab runs the model has changed since that run. Use the commit and packages that "
+        "summary.json names"
     )

@@ -388,7 +388,7 @@ def refusing(what: str) -> Iterator[None]:
 
 def _expect_same_outline(name: str, original: object, copy: object) -> None:
     if outline(original) != outline(copy):
-        raise CannotCarry(f"{name} is no longer what its source makes", RUN_AGAIN)
+        raise CannotCarry(f"{name} no longer matches its source code", RUN_AGAIN)
 
 
 def _fields_of(kind: type) -> dict[str, Any]:

@@ -132,7 +132,7 @@ def test_two_results_are_compared_even_if_the_new_one_took_the_name():
 
     with pytest.raises(UserError, match="its own name"):
         new.compare(load("e"))
-    with pytest.raises(UserError, match="Leave out baseline"):
+    with pytest.raises(UserError, match="Leave out `baseline`"):
         new.compare("speed-1", against=old)
     elsewhere = swept("shop", "workspace=other", speed=1, seed=[3])
     with pytest.raises(UserError, match="same workspace"):

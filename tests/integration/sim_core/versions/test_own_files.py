@@ -102,6 +102,6 @@ def test_lost_table_is_not_replaced_by_another_one():
     ran(*MODEL, name="first")
     shutil.rmtree("workspace/run_files")
     done = attempt(*MODEL, "experiment.name=first")
-    assert "other cells in trips" in done.out + done.err
+    assert "different values in trips" in done.out + done.err
     ran(*MODEL, name="another")
     assert len(quorumlab.load("another").table("trips")) == 6

@@ -217,7 +217,7 @@ def test_table_beyond_the_limit_of_a_run_is_refused_before_any_run():
     settings = ("parameters.people=2000", "simulation.steps=20000", "collect.every=1")
     done = attempt(*MODEL, *settings, "--dry-run")
     assert done.code == 2
-    assert "times as large as a run may have" in done.err
+    assert "times as large as the limit for a run" in done.err
 
 
 @pytest.mark.nightly
