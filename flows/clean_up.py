@@ -1,8 +1,8 @@
 """Remove data that is not needed to resume, verify or extend a run.
 
 The clean-up runs in the command `clean`, and after an experiment. It needs no lock, for two
-reasons. Files are removed only if no running process can need them. When rows are removed, the
-processes that wrote them also lose their claims (their right to add steps to those runs).
+reasons. Files are removed only if no running process can need them. When a run's rows are removed,
+the process that wrote them loses its claim on the run, and so cannot add any more steps.
 """
 
 from __future__ import annotations

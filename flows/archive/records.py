@@ -3,8 +3,8 @@
 A version lists every file of the author's project with its hash, and each run records the paths
 that it used. If copied unchanged, these records would publish the names of left-out files, and
 would refer to files that the reviewer lacks. Each version is therefore *reduced*: it keeps only the
-paths that the archive shows, and its folders become relative. The reduced version has a new ID,
-which `settings.py` puts into the experiments.
+paths whose names the archive may reveal (see `names.py`), and its folder paths become relative. The
+reduced version has a new ID, which `settings.py` puts into the experiments.
 
 The reduced version keeps the original's *code hash* (the hash of the model's code and data),
 although that hash was computed from more files. Run keys contain the code hash, and each hash chain
@@ -12,9 +12,9 @@ starts from its run key, so a new code hash would make every stored run invalid.
 used files is computed again for the reduced version, so that the reviewer's later experiments still
 reuse the run.
 
-A missing file whose name is public keeps its hash, so that quorumlab can check a copy that the
-reviewer supplies. A missing secret does not keep its hash, because a short password could be
-guessed from the hash.
+If the runs need a left-out file, and the archive may reveal its name, the file's hash is kept.
+quorumlab can then check a copy that the reviewer supplies. The hash of a file that looks secret is
+dropped, because a short password could be guessed from the hash.
 
 Example: a version has `shop.py`, `data/prices.csv` and `notes.txt` in `/home/ann/shop`. The reduced
 version lists only the first two files, and its root folder is `.`. It has a different ID but the

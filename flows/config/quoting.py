@@ -50,7 +50,10 @@ class UnreadableValue(ConfigurationError):
         )
 
     def for_command(self, arguments: Sequence[str]) -> ConfigurationError:
-        """Return the error with the corrected command, if `arguments` contains the overrides."""
+        """Return a new error that suggests a corrected command line.
+
+        If `arguments` contains none of the unreadable overrides, this error is returned unchanged.
+        """
         is_sweep = not {"-m", "--multirun"}.isdisjoint(arguments)
         fixes = {
             word: corrected(word, is_sweep=is_sweep)

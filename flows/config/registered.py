@@ -202,7 +202,7 @@ def has_own_default() -> bool:
 
 
 def registration(overrides: Sequence[str]) -> Registration:
-    """Return the registration of the model that overrides such as `model=fishery` choose.
+    """Return the registration of the model selected by the overrides, as in `model=fishery`.
 
     The model is imported for this purpose, in a separate process.
 

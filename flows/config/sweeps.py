@@ -69,8 +69,8 @@ def _refuse_swept_seeds(alternatives: Mapping[str, Sequence[str]]) -> None:
         if len(seeds) > 1:
             shown = seeds if len(seeds) <= MAX_SEEDS_SHOWN else [*seeds[:3], "..."]
             raise ConfigurationError(
-                f"use experiment.replicates={len(seeds)} instead of a sweep, which runs "
-                f"every point with the same {len(seeds)} seeds and compares them in pairs. To hand "
+                f"use experiment.replicates={len(seeds)} instead of a sweep over seeds. Every "
+                f"point then gets the same {len(seeds)} seeds, so runs can be compared in pairs. To hand "
                 f"exactly these seeds to your own model, use 'experiment.seeds=[{','.join(shown)}]'",
                 key=key,
             )

@@ -1,7 +1,7 @@
 """Turn `executor=slurm` into an executor for the nodes of the current job.
 
-A job on one node uses worker processes. If the job has several nodes, or an array of small jobs, it
-starts a Ray cluster that lasts as long as the job:
+A job on one node uses worker processes. If a job has several nodes, or is joined by smaller jobs
+(`executor.jobs`), this module starts a Ray cluster that lasts as long as the job:
 
 1. One `srun` starts `node.py` on every node. The node of the driver becomes Ray's head.
 2. The head prints `READY` or `FAILED`, which the driver reads from the output of `srun`.

@@ -70,7 +70,7 @@ def closing_lines(outcome: Outcome) -> list[str]:
     if shared := sum(record.steps_shared for record in records):
         simulated = sum(record.steps_executed for record in records)
         lines.append(
-            f"{simulated:,} steps simulated, {shared:,} shared with runs of the same history"
+            f"{simulated:,} steps simulated, {shared:,} shared with runs of the same warm-up"
         )
     if (utilisation := outcome.effort.utilisation) and utilisation.advice != LITTLE:
         lines.append(f"[dim]{utilisation}[/]")

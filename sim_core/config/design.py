@@ -197,10 +197,13 @@ class UntilConfig(Frozen):
                     'best and within go together, as in {best: "cost:lower", within: 1}'
                 )
             if self.metrics or self.half_width or self.relative:
-                raise ValueError("set either best and within, or metrics and a target width")
+                raise ValueError(
+                    "set either the keys `best` and `within`, or `metrics` with a target width"
+                )
         elif not self.metrics:
             raise ValueError(
-                "the stopping rule has no goal: set metrics and a target width, or best and within"
+                "the stopping rule has no goal. Set `metrics` with `half_width` or `relative`, "
+                "or set `best` and `within`"
             )
         elif self.half_width is None and self.relative is None:
             raise ValueError("no target width: set half_width or relative")

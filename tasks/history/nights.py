@@ -336,7 +336,7 @@ def write_night(workspace: Workspace, night: Night) -> None:
 
 
 def _good_nights(workspace: Workspace, ledger: Ledger, study: str) -> list[Night]:
-    """Return a study's passed or accepted verdicts, ordered by the time of the decision."""
+    """Return a study's scheduled experiments that passed or were accepted, oldest decision first."""
     nights = filter(
         None, (read_night(workspace, experiment.name) for experiment in ledger.experiments())
     )

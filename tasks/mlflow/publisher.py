@@ -1,8 +1,8 @@
 """The child process that calls MLflow, so that the driver neither imports nor waits for MLflow.
 
 The process replies to each `Update` with an error message, or an empty string on success. A `Job`
-requests the final publication. When the driver disconnects or dies, the process ends the MLflow
-runs that its reminder file refers to.
+requests the final publication. When the driver disconnects or dies, this process closes the
+command's unfinished MLflow runs. A file in the workspace says where they are (see `reminders.py`).
 """
 
 from __future__ import annotations

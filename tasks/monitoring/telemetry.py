@@ -138,7 +138,10 @@ class Telemetry:
     def watching(
         self, figures: Callable[[], Mapping[str, float]], queue: Callable[[], QueueCounts]
     ) -> Iterator[None]:
-        """Add an executor's values to the samples during the block, and export a queue's counts."""
+        """Report on an executor and on the ledger's write queue while the `with` block runs.
+
+        The executor's metrics are added to each resource sample, and the queue's counts are exported.
+        """
         self._more = figures
         self._queue_counts = queue
         try:

@@ -72,7 +72,8 @@ class TomlFile(Document):
         if not is_right:
             names = ", ".join(map(".".join, edits))
             raise self._refusal(
-                (), f"the file would not hold {names} as given. Set single keys, or {USE_TEMPLATE}"
+                (),
+                f"{names} would be read back from the file with other values. Set single keys, or {USE_TEMPLATE}",
             )
         return body
 

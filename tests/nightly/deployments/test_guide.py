@@ -17,6 +17,7 @@ import pytest
 
 from tests.support.commands.program import prefect_server
 from tests.support.commands.shell import Shell, copy_checkout
+from tests.support.docs.pages import ROOT, blocks_of
 from tests.support.services.ports import free_port
 from tests.support.services.ray_cluster import ANY_PORTS, PATIENT
 
@@ -103,6 +104,11 @@ def test_ray_cluster_runs_a_study(shell: Shell, commands: str) -> None:
     text = commands.replace("HEAD", "127.0.0.1").replace("6379", str(free_port()))
     head, node, run = (line.partition("#")[0] for line in text.splitlines())
     shell.environment |= PATIENT | {"RAY_AUTH_TOKEN_PATH": str(shell.folder / "token")}
+    tutorial = blocks_of(ROOT / "docs/tutorial/first-experiment.md")
+    model = next(block.text for block in tutorial if block.file == "queue_model.py")
+    project = shell.folder / "queue"
+    project.mkdir()
+    (project / "queue_model.py").write_text(model)
     started = "grep 'Ray runtime started'"
     with tempfile.TemporaryDirectory() as short:
         shell.environment |= {"RAY_TMPDIR": short, "PYTHONUNBUFFERED": "1"}
@@ -112,7 +118,7 @@ def test_ray_cluster_runs_a_study(shell: Shell, commands: str) -> None:
                 f"{node} {' '.join(ANY_PORTS)} --block > node.log", ready=f"{started} node.log"
             ),
         ):
-            assert "has the highest mean f1" in shell.run(run)
+            assert "wait rises with load" in shell.run(f"cd queue\n{run}")
 
 
 def test_worker_runs_a_deployment_of_your_own_server(shell: Shell, commands: str) -> None:
