@@ -7,9 +7,10 @@ import subprocess
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import psutil
 import pytest
 
 from tests.support.containers import downloads
@@ -109,6 +110,19 @@ class Engine:
             checking.result()
 
 
+def end_monitors(folder):
+    """End the `conmon` of each `exec` in this store. Minutes later, it would mount the store again."""
+    monitors = [
+        process
+        for process in psutil.process_iter(["name", "cmdline"])
+        if process.info["name"] == "conmon" and f"{folder}/store" in process.info["cmdline"]
+    ]
+    for process in monitors:
+        with suppress(psutil.NoSuchProcess):
+            process.kill()
+    psutil.wait_procs(monitors, timeout=30)
+
+
 @contextmanager
 def running_engine():
     """Yield an engine that has the images, and remove all that it has made afterwards."""
@@ -129,5 +143,7 @@ def running_engine():
                 engine.run("podman", "pod", "rm", "--all", "--force", "--time=0", check=False)
                 engine.run("podman", "rm", "--all", "--force", "--time=0", check=False)
                 service.terminate()
+                service.wait()
+                end_monitors(folder)
                 engine.run("podman", "unmount", "--all", check=False)
                 engine.run("umount", f"{folder}/store/overlay", check=False)

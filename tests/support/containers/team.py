@@ -121,7 +121,8 @@ class PrefectApi:
     def ask(self, method, path, body=None):
         auth = tuple(self.password.split(":"))
         with httpx.Client(base_url=f"{self.address}/api", auth=auth, timeout=60) as client:
-            token = client.get("csrf-token", params={"client": "test"}).json()["token"]
+            issued = client.get("csrf-token", params={"client": "test"}).raise_for_status()
+            token = issued.json()["token"]
             headers = {"Prefect-Csrf-Client": "test", "Prefect-Csrf-Token": token}
             reply = client.request(method, path, json=body, headers=headers).raise_for_status()
         return reply.json() if reply.content else None
