@@ -18,6 +18,7 @@ from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.formatting import distinct, some
 from quorumlab.sim_core.analysis.comparison.sweeps.clauses import (
     condition_in_words,
+    means_in_words,
     with_source_of_means,
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.curve_claims import (
@@ -78,27 +79,30 @@ def _cell(layout: Layout, response: Response, axis: int) -> str:
 
 
 def _of_one(layout: Layout, factor: Factor, claim: FactorClaim) -> str:
-    if isinstance(claim, MovingTurn):
-        words = f"{claim.shape} at a value that moves with {claim.partner}"
-    else:
-        words = _shape_and_means(layout, factor, claim)
     conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
-    return f"{words}, where {conditions}" if conditions else words
-
-
-def _shape_and_means(layout: Layout, factor: Factor, claim: CurveClaim) -> str:
-    means = distinct([mean.value for mean in claim.landmarks])
-    scope = " overall" if claim.is_overall else " on average" if claim.is_average else ""
-    if claim.shape in MONOTONE_SHAPES:
-        parts = [f"{claim.shape}{scope}", " to ".join(means)]
-    elif claim.shape in TURNS:
-        parts = [f"{claim.shape}{scope} near {factor.text(claim.turn)}", " to ".join(means)]
+    where = f"where {conditions}" if conditions else ""
+    if isinstance(claim, MovingTurn):
+        parts = [f"{claim.shape} at a value that moves with {claim.partner}", where]
     else:
-        levels = [factor.text(mean.level) for mean in claim.landmarks]
-        ends = [f"{mean} at {level}" for mean, level in zip(means, levels, strict=True)]
-        parts = [f"{'varies' if factor.is_number else 'differs'}{scope}", " to ".join(ends)]
-    shape, quoted = parts
-    return ", ".join(filter(None, [shape, with_source_of_means(layout, claim, quoted)]))
+        shape, means = _shape_and_means(factor, claim)
+        parts = [shape, means, where]
+        if claim.quoted_where:  # each "where" must follow the words that it restricts
+            parts = [f"{shape} {where}".strip(), with_source_of_means(layout, claim, means)]
+    return ", ".join(filter(None, parts))
+
+
+def _shape_and_means(factor: Factor, claim: CurveClaim) -> tuple[str, str]:
+    scope = " overall" if claim.is_overall else ""
+    if claim.is_average:
+        scope += " on average"
+    if claim.shape in MONOTONE_SHAPES:
+        return f"{claim.shape}{scope}", means_in_words(factor, claim)
+    if claim.shape in TURNS:
+        return f"{claim.shape}{scope} near {factor.text(claim.turn)}", means_in_words(factor, claim)
+    means = distinct([mean.value for mean in claim.landmarks])
+    levels = [factor.text(mean.level) for mean in claim.landmarks]
+    ends = [f"{mean} at {level}" for mean, level in zip(means, levels, strict=True)]
+    return f"{'varies' if factor.is_number else 'differs'}{scope}", " to ".join(ends)
 
 
 def _of_several(claims: Sequence[FactorClaim]) -> str:

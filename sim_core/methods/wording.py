@@ -20,7 +20,7 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
     records = so_far.records
     is_one = len(so_far.labels) == 1
     counts = span_of(Counter(record.point_index for record in records).values(), "replicate")
-    text = f"{'We made' if is_one else 'Each had'} {counts}"
+    text = f"{'We made' if is_one else 'Each point had'} {counts}"
     if uses_no_randomness(records):
         yield f"{text}. The model uses no random numbers."
     elif any(

@@ -316,9 +316,8 @@ class Comparison:
     @property
     def saved(self) -> str:
         """The share of variance that pairing saved."""
-        return (
-            "-" if self.found.variance_saved is None else f"{100 * self.found.variance_saved:.0f} %"
-        )
+        share = self.found.variance_saved
+        return "-" if share is None else f"{100 * share:z.0f} %"
 
 
 def by_p_value(comparison: Comparison) -> tuple[float, float]:

@@ -110,9 +110,15 @@ class TradeOff:
             trading = [Claim(f"{some(labels)} trade {cost} against {effect}", first_few(labels))]
         # Among many dominated points, the first two are an arbitrary choice and must not lead.
         has_many_dominated = len(dominated) > MAX_DOMINATED
-        if has_many_dominated:
-            yield from trading
         first = [pair for pair in dominated[:MAX_DOMINATED] if self.certainty[pair[0]] is not None]
+        if has_many_dominated and trading:
+            yield from trading
+        elif has_many_dominated and first and not self.is_priced:
+            labels = [option.label for option in left]
+            yield Claim(
+                f"on average, every point except {some(labels)} is dominated in {cost} and {effect}",
+                first_few(labels),
+            )
         for label, winner in first:
             yield Claim(
                 f"{label} is dominated: on average, {winner} is at least as good "

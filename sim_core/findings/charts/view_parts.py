@@ -176,6 +176,7 @@ def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
         labels = f"{json.dumps(texts[::stride])}[indexof({json.dumps(ticks)}, datum.value)]"
         marked = {"values": ticks, "labelExpr": labels, "tickCount": 10 * len(ticks)}
         x = number | {
+            "title": title_of(factor) + ("" if scale["type"] == "linear" else LOG_SCALE),
             "scale": scale | {"zero": False, "nice": False, "padding": 14},
             "axis": {
                 "grid": False,

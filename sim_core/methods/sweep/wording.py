@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.findings import Report
@@ -58,9 +59,31 @@ def on_points(so_far: History, config: ExperimentConfig, sweep: Sweep | None) ->
         yield f"The base point had {equations(next(varied))}."
     elif sweep is not None:
         yield f"We varied {joined(map(_with_values, sweep.layout.factors))}, in {len(labels):,} points."
+        yield from _on_parts(so_far.experiment.points)
     elif len(labels) > 1:
         named = joined(map(_scenario, labels, varied), "; " if "," in "".join(labels) else ", ")
         yield f"We compared {len(labels):,} scenarios: {named}."
+
+
+def _on_parts(points: Sequence[Mapping[str, Any]]) -> Iterator[Sentence]:
+    """Say which values each part had, since a study with parts is not a full grid."""
+    parts: dict[str, dict[str, dict[str, None]]] = {}
+    for point in points:
+        for part in point.get("parts", ()):
+            values = parts.setdefault(part, {})
+            for key, text in values_as_text(point.get("values", {})).items():
+                values.setdefault(key, {})[text] = None
+    described = []
+    for part, values in parts.items():
+        settings = {key: _listed(list(texts)) for key, texts in values.items()}
+        words = "; ".join(f"{key} = {text}" for key, text in settings.items())
+        described.append(f"{part} ({words or 'the base configuration'})")
+    if len(described) > 1:
+        yield f"The points formed {len(described)} parts: {joined(described)}."
+
+
+def _listed(texts: Sequence[str]) -> str:
+    return f"{len(texts):,} values" if len(texts) > MAX_NAMED else ", ".join(texts)
 
 
 def _with_values(factor: Factor) -> str:

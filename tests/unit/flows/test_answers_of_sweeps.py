@@ -70,6 +70,15 @@ def test_methods_give_the_formulas_of_named_outcomes(tmp_path, monkeypatch):
     assert "For each run, we computed weekly = 7*cases." in methods.replace("\\", "")
 
 
+def test_methods_give_the_parts_of_a_study(tmp_path, monkeypatch):
+    install(monkeypatch, jump)
+    monkeypatch.chdir(tmp_path)
+    parts = "+points={line: ['script.x=0.25,0.5,0.75'], control: ['script.x=0.1']}"
+    call("run", *STUDY, parts, *QUICK)
+    methods = (quorumlab.load("e").folder / "paper/methods.md").read_text()
+    assert "2 parts: line (script.x = 0.25, 0.5, 0.75) and control (script.x = 0.1)." in methods
+
+
 def test_every_way_of_asking_gets_the_same_answer(swept):
     answer, results = (
         "cases rises with script.x (2 to 102), mostly between 0.5 and 0.75",

@@ -55,7 +55,7 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
     factor = layout.factor(claim.factor)
     words, aside = _shape_and_means(factor, claim, is_small=is_small and not claim.where)
     aside = with_source_of_means(layout, claim, aside)
-    if claim.is_average and not claim.is_overall:  # "overall" says that too
+    if claim.is_average:
         words += " on average"
     if claim.where:
         conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
@@ -97,6 +97,19 @@ def with_source_of_means(layout: Layout, claim: CurveClaim, means: str) -> str:
     return f"{means} where {conditions}"
 
 
+def means_in_words(factor: Factor, claim: CurveClaim) -> str:
+    """Return a claim's means, such as `3 to 9`.
+
+    If the claim covers only a part of the factor's range, each mean also names its value of the
+    factor: `3 at 2 to 9 at 8`.
+    """
+    means = distinct([mean.value for mean in claim.landmarks])
+    levels = [mean.level for mean in claim.landmarks]
+    if levels and (levels[0], levels[-1]) != (factor.levels[0], factor.levels[-1]):
+        means = [f"{mean} at {factor.text(x)}" for mean, x in zip(means, levels, strict=True)]
+    return " to ".join(means)
+
+
 def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tuple[str, str]:
     values = distinct([mean.value for mean in claim.landmarks])
     name = factor.name
@@ -104,7 +117,7 @@ def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tu
     slightly = " slightly" if is_small else ""
     if claim.shape in MONOTONE_SHAPES:
         overall = " overall" if claim.is_overall else ""
-        return f"{claim.shape}{slightly}{overall} with {name}", " to ".join(values)
+        return f"{claim.shape}{slightly}{overall} with {name}", means_in_words(factor, claim)
     if claim.shape in TURNS:
         form = "up from {} to {}, then down to {}"
         if claim.shape == Shape.DIPS:

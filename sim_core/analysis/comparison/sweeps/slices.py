@@ -111,8 +111,7 @@ def description_of(sweep: Sweep, response: Response) -> Description:
         own = [claim for _, found in of_blocks for claim in found]
         # If earlier claims have told a factor's part as a condition, its own slices would only
         # tell the same story again, in a more roundabout way.
-        is_plain = all(isinstance(c, CurveClaim) and not c.where and not c.is_average for c in own)
-        if own and (is_plain or name not in named):
+        if own and (all(map(_is_plain, own)) or name not in named):
             claims[name] = [_without_repeats(claim, claims) for claim in joined(of_blocks, axis)]
             named.update(each for claim in own for each in claim.conditions)
     every = [claim for own in claims.values() for claim in own]
@@ -124,6 +123,13 @@ def description_of(sweep: Sweep, response: Response) -> Description:
     mean_shapes = [response.effects[sweep.layout.axis(name)].shape for name in vague]
     turns += [shape for shape in mean_shapes if shape in TURNS]
     return Description(claims, _extreme_of(response.surface, turns[0]) if turns else None)
+
+
+def _is_plain(claim: FactorClaim) -> bool:
+    """Return whether a claim has no conditions, and holds in each slice or gives a direction."""
+    if not isinstance(claim, CurveClaim) or claim.where:
+        return False
+    return not claim.is_average or claim.shape in MONOTONE_SHAPES
 
 
 def _without_repeats(claim: FactorClaim, earlier: dict[str, list[FactorClaim]]) -> FactorClaim:
@@ -328,6 +334,7 @@ class _Describer:
         # A range may have values at which the claim is false, but too weakly so to be split off.
         singles = self._slicing.single_values(others, curve.cells)
         is_average = not is_confirmed or not all(confirms(each, kind) for each in singles)
+        is_average = is_average and curve.has_several_lines
         places = landmarks_of(shape, curve.judged.values)
         if turn is not None:
             places[1] = curve.levels.index(turn)
@@ -359,9 +366,9 @@ class _Describer:
                     for each in stretches
                     if changing and all(holds(each, c, doubt=1) for c in changing)
                 ]
-            is_monotone = is_steady(curve, shape, DOUBT) and all(
-                is_steady(c, shape, 1) for c in parts
-            )
+            # A claim about the average says nothing about setbacks in single slices.
+            are_parts_steady = is_average or all(is_steady(c, shape, 1) for c in parts)
+            is_monotone = are_parts_steady and is_steady(curve, shape, DOUBT)
             claim = replace(claim, stretches=tuple(stretches), is_overall=not is_monotone)
         elif is_confirmed and self._factor.is_number:
             jump = jump_beside_a_turn(curve)

@@ -120,6 +120,11 @@ class Curve:
         """The values of the factor as finite numbers."""
         return np.array(self.factor.positions)[self.term.levels[0]]
 
+    @property
+    def has_several_lines(self) -> bool:
+        """Whether the curve averages over several lines of the grid."""
+        return len(np.unique(self.term.groups)) > 1
+
     def shape(self, alpha: float) -> Shape:
         """Return the curve's shape, given that its means differ."""
         if not self.factor.is_number:

@@ -98,6 +98,31 @@ def test_means_of_one_extended_line_say_which_line():
     )
 
 
+def test_claim_that_one_line_does_not_confirm_says_on_average():
+    means = {1: [30, 20, 21, 10], 2: [30, 20, 21, 10], 3: [10, 10, 10, 11]}
+    found = sentence(lambda a, b: means[b][a], 6, a=range(4), b=[1, 2, 3])
+    assert found.startswith("y falls overall with a on average (")
+
+
+def test_single_line_is_no_average():
+    means = [0, 2, 3, 2.5, 1]
+    found = sentence(lambda a, b: means[a] * (b == 1) + 2 * b, a=range(5), b=[1, 2])
+    assert found.startswith("y varies with a at least where b is 1 (")
+
+
+def test_one_point_that_dominates_all_others_is_named():
+    rng = np.random.default_rng(1)
+
+    def shop(_, speed, waste):
+        return {"wait": speed + waste + rng.normal(0, 0.05), "price": 10 * speed + 3 * waste}
+
+    runs = runs_of(shop, grid(speed=[1, 2, 3], waste=[0, 1, 2]))
+    report = report_of(runs, metrics=("wait:lower", "price:lower"), with_verdicts=True)
+    assert next(report.tradeoff.claims).text == (
+        "on average, every point except speed-1_waste-0 is dominated in wait and price"
+    )
+
+
 def test_sweep_names_the_points_that_trade_and_not_one_of_many_dominated():
     rng = np.random.default_rng(1)
 

@@ -34,7 +34,7 @@ def test_option_of_some_choices_keeps_no_choice_from_being_compared():
 def test_control_bends_no_curve_and_nothing_is_missing():
     points = [*grid(size=[1, 2, 3, 4], tries=[1, 2, 3]), {"size": 60, "tries": 0}]
     text = said(lambda size, tries: 10 * size + 0 * tries, points)
-    assert text.startswith("y rises with size (10 to 40)")
+    assert text.startswith("y rises with size (10 at 1 to 40 at 4)")
     assert "y is 600 at size-60_tries-0. No claim rests on this" in text
     assert "not run" not in text
 
