@@ -12,6 +12,9 @@ made of some. There, `expected.json` has readings (see `reading.py`) by moment a
     ended      a list, with a reading right after each of the experiment's own commands
     last       after all commands, as the workspace is packed
     resumed    after the release has resumed an interrupted experiment
+
+`COMMIT-prefect.tar.xz` has only Prefect's database, with the deployments of `up` and one flow run.
+Releases have it from 0.6.0 on.
 """
 
 from __future__ import annotations
@@ -69,6 +72,8 @@ SPECIAL = {
     "9c10224": ["shop", "shop-halted", "clinic", "clinic-halted", "walk", "walk-halted"],
 }
 """Experiments on SQLite beyond the two of the built-in model. Later releases have a used workspace."""
+WITHOUT_PREFECT = (*SPECIAL, "cb6c1a75", "e0139dfc", "0f18191e")
+"""0.5.0 has the Prefect of 0.6.0, and `up` of earlier releases makes requests to other hosts."""
 SHOP = """import random
 
 
@@ -200,6 +205,24 @@ def write_used(release: Release, url: str | None = None) -> None:
             shutil.copyfile(ORIGIN / "study.zip", ARCHIVES / f"{release.commit}-study.zip")
 
 
+def write_prefect(release: Release) -> None:
+    """Pack the database that the release's Prefect server leaves after one experiment."""
+    ORIGIN.mkdir()
+    write_project({"shop.py": SHOP})
+    release.call("up")
+    try:
+        release.call("run", *OWN, "executor=inline", "output.plots=false", "experiment.name=shop")
+    finally:
+        release.call("down")
+    with (
+        tempfile.TemporaryDirectory() as kept,
+        closing(sqlite3.connect(ORIGIN / "workspace" / "prefect.db")) as database,
+    ):
+        database.execute("VACUUM INTO ?", [f"{kept}/prefect.db"])
+        pack(Path(kept), ARCHIVES / f"{release.commit}-prefect.tar.xz")
+    shutil.rmtree(ORIGIN)
+
+
 def write_project(files: dict[str, str]) -> None:
     for file, text in files.items():
         (ORIGIN / file).write_text(text)
@@ -266,6 +289,8 @@ def write_all(release: Release) -> None:
         if release.commit not in SPECIAL:
             write_used(release)
             write_used(release, server.create().replace("+psycopg", ""))
+    if release.commit not in WITHOUT_PREFECT:
+        write_prefect(release)
 
 
 if __name__ == "__main__":
