@@ -262,17 +262,17 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
 
 
 def on_lone_points(sweep: Sweep) -> Iterator[str]:
-    """Give the leading outcome of the points on which no claim rests, such as a control."""
+    """Give the leading outcome of the points that no claim about a factor uses, such as a control."""
     layout = sweep.layout
     column = sweep.lead.column
     cells = layout.cells_on_no_line if layout.is_grid else []
     labels = dict.fromkeys([*layout.controls, *(layout.labels[cell] for cell in cells)])
     means = [f"{plain(mean_of(column.finite[x]))} at {x}" for x in labels if x in column.finite]
     if means:
-        subject = "that point differs" if len(means) == 1 else "those points differ"
+        subject = "that point, which differs" if len(means) == 1 else "those points, which differ"
         yield (
-            f"{as_subject(column.words)} is {some(means)}. No claim rests on this, since {subject} "
-            "from all others in several factors"
+            f"{as_subject(column.words)} is {some(means)}. The claims about factors leave out "
+            f"{subject} from all others in several factors"
         )
 
 

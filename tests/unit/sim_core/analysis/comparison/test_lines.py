@@ -35,7 +35,7 @@ def test_control_bends_no_curve_and_nothing_is_missing():
     points = [*grid(size=[1, 2, 3, 4], tries=[1, 2, 3]), {"size": 60, "tries": 0}]
     text = said(lambda size, tries: 10 * size + 0 * tries, points)
     assert text.startswith("y rises with size (10 at 1 to 40 at 4)")
-    assert "y is 600 at size-60_tries-0. No claim rests on this" in text
+    assert "y is 600 at size-60_tries-0. The claims about factors leave out that point" in text
     assert "not run" not in text
 
 
@@ -81,4 +81,4 @@ def test_control_beside_a_sample_is_left_out_of_the_regression():
     points = [*({"a": a, "b": b, "c": 0} for a, b in values), {"a": 1, "b": 1, "c": 30}]
     text = said(lambda a, b, c: 10 * a + b**2 - 5 * c, points)
     assert "rises with a" in text
-    assert "y is -139 at a-1_b-1_c-30. No claim rests on this" in text
+    assert "y is -139 at a-1_b-1_c-30. The claims about factors leave out that point" in text
