@@ -21,6 +21,9 @@ the runs if its import could depend on the run, or could show in it:
 For example, `import scipy.stats` is imported once. A library that starts a thread, prints a greeting or
 reads a file of the project is imported by each run, as it was before any was noted.
 
+The rules on the project's source do not apply to `PARTS_OF_NUMPY`, once NumPy itself is loaded. Most
+models use `numpy.random`, and an unrelated script that sets a variable would slow down all their runs.
+
 Well-known libraries get no trial, which would double their cost. If one of them does leave a thread
 behind, each later run gets a new interpreter.
 """
@@ -54,6 +57,8 @@ MAX_NOTED = 200
 SERVER_SCRIPT = f"{PACKAGE_FOLDER}/__main__.py"
 SETTERS = frozenset(("environ", "environb", "putenv", "unsetenv", "load_dotenv"))
 """Names by which code can set an environment variable."""
+PARTS_OF_NUMPY = frozenset(("numpy.fft", "numpy.ma", "numpy.polynomial", "numpy.random"))
+"""NumPy 1 imports these at once, NumPy 2 at their first use. They read no variable and add no filter."""
 
 USES_WARNINGS = re.compile(rb"catch_warnings|(simplefilter|filterwarnings)\([^)]*error")
 
@@ -97,7 +102,10 @@ class LateImports:
             with opened.unnoticed():
                 self._project = _Project(is_import_shared=bool(is_shared))
         if self._project.affects_imports:
-            return
+            parts = PARTS_OF_NUMPY if "numpy" in sys.modules else ()
+            noted = [(name, is_plain) for name, is_plain in noted if name in parts]
+            if not noted:
+                return
         opened.begin()  # what the programs of the previous run have opened must not stay
         for name, is_plain in noted:
             package = name.partition(".")[0]

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.sim_core.user_models.model_process.late_imports import PARTS_OF_NUMPY
 from tests.support.commands.projects import ran, write
 
 pytestmark = pytest.mark.cold_models
@@ -69,6 +70,28 @@ def test_only_the_first_run_imports_a_library(statement):
     first, *later = (metrics["imported"] for metrics in sweep("0,1,2,3").values())
     assert first > 0
     assert later == [0, 0, 0]
+
+
+@pytest.mark.parametrize(
+    ("top", "is_shared"), [("import numpy", True), ("", False)], ids=["at the top", "in the run"]
+)
+def test_script_that_sets_a_variable_stops_only_the_sharing_of_numpy_itself(top, is_shared):
+    model = top + COUNTING.format(statement="import numpy; numpy.random.default_rng(seed)")
+    write({"m.py": model, "plot.py": "import os\nos.environ['MPLBACKEND'] = 'agg'"})
+    imported = [metrics["imported"] > 0 for metrics in sweep("0,1,2").values()]
+    assert imported == [True, not is_shared, not is_shared]
+
+
+def test_parts_of_numpy_read_no_variable_and_add_no_warning_filter():
+    code = f"""
+import os, warnings, numpy
+filters = list(warnings.filters)
+type(os.environ).__getitem__ = lambda _, name: exit(f"has read {{name}}")
+import {", ".join(PARTS_OF_NUMPY)}
+assert warnings.filters == filters
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
 
 
 def test_library_of_a_reporter_is_imported_once_too():
