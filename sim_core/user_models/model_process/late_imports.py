@@ -11,7 +11,7 @@ their first use. Therefore:
 A run must give the same result whether or not an earlier run has named a library. So a library is left to
 the runs if its import could depend on the run, or could show in it:
 
-- It is the user's own code, or a file of the project has its name.
+- It is the user's own code, or a file of the project has its name or that of a module which it imports.
 - Some file of the project may set an environment variable. That is read from the source, since a run
   that has not happened yet may set the variable before it imports the library.
 - Some file of the project may catch warnings or turn them into errors. Libraries add their own filters.
@@ -111,11 +111,15 @@ class LateImports:
             package = name.partition(".")[0]
             is_wanted = is_plain and package not in self._project.names and is_library(package)
             if is_wanted and self.may_fork and name not in sys.modules:
-                self._import(name, may_move=self._project.may_move)
+                self._import(name, self._project)
 
-    def _import(self, name: str, *, may_move: bool) -> None:
+    def _import(self, name: str, project: _Project) -> None:
         is_known = is_well_known(name.partition(".")[0])
-        if not is_known and (may_move or not forking.holds_in_fork(lambda: self._is_inert(name))):
+        if not is_known and (
+            project.may_move or not forking.holds_in_fork(lambda: self._is_inert(name))
+        ):
+            return
+        if _may_hide_own_module(name, project.names):
             return
         sockets = forking.sockets()
         drawn = self._seeds.used()
@@ -173,6 +177,22 @@ class _Finder:
                 return
             frame = frame.f_back
         self.found[name] = _surroundings() == self._at_start
+
+
+def _may_hide_own_module(name: str, own_names: set[str]) -> bool:
+    """Return whether a library imports a module that has the name of one in the project.
+
+    For example, `numpy.random` imports Python's `secrets`. After that, a run that extends `sys.path`
+    would no longer find its own `conf/secrets.py`. Only a project with such a name pays for the trial.
+    """
+    names = {own for own in own_names - sys.modules.keys() if own.isidentifier()}
+    namesakes = set(filter(is_library, names))
+
+    def loads_no_namesake() -> bool:
+        importlib.import_module(name)
+        return namesakes.isdisjoint(sys.modules)
+
+    return bool(namesakes) and not forking.holds_in_fork(loads_no_namesake)
 
 
 def _surroundings() -> tuple[Any, ...]:

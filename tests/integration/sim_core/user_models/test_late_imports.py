@@ -155,6 +155,34 @@ def test_result_does_not_depend_on_which_run_comes_first(library, before, reques
         assert sweep(order) == expected
 
 
+@pytest.mark.parametrize(
+    "script", ["", "import os; os.environ['A'] = '1'"], ids=["plain", "variable"]
+)
+def test_module_that_a_library_imports_hides_no_own_module(script):
+    source = """
+        import sys
+        import numpy
+
+        def run(x=0, seed=0):
+            if x == 1:
+                sys.path.insert(0, "data")
+                import secrets
+                return {"y": getattr(secrets, "RATE", -1)}
+            return {"y": numpy.random.default_rng(1).random()}
+        """
+    write({"m.py": source, "data/secrets.py": "RATE = 42", "other.py": script})
+    expected = {x: by_hand(x) for x in range(3)}
+    assert expected[1] == {"y": 42}
+    for order in ORDERS:
+        assert sweep(order) == expected
+
+
+def test_namesake_that_a_library_does_not_import_leaves_it_shared():
+    install("VALUE = 1")
+    write({"m.py": COUNTING.format(statement="import simkit"), "data/calendar.py": ""})
+    assert [metrics["imported"] for metrics in sweep("0,1,2").values()] == [1, 0, 0]
+
+
 def test_library_adds_its_warning_filter_after_that_of_each_run():
     source = """
         import warnings
