@@ -70,7 +70,7 @@ def overrides(root):
 
 
 def taught_names(root):
-    """Return the Python names that the manual and the example plug-in use."""
+    """Return the Python names that the package exports, and those that the manual and the example plug-in use."""
     files = [
         root / "README.md",
         *root.glob("docs/**/*.md"),
@@ -82,7 +82,8 @@ def taught_names(root):
     for module, listed in re.findall(rf"^ *from ({OURS}) import (\([^)]*|.*)", text, re.MULTILINE):
         imported = re.findall(r"\w+", re.sub(r" as \w+", "", listed))
         names |= {f"{module}.{name}" for name in imported}
-    return sorted(names)
+    exported = (*pkgutil.resolve_name("quorumlab").__all__, "__version__")
+    return sorted(names | {f"quorumlab.{name}" for name in exported})
 
 
 def members(name):

@@ -16,8 +16,8 @@ RELEASES = {
     f.stem: yaml.load(f.read_text(), yaml.CSafeLoader)
     for f in ROOT.glob("tests/support/surface/*.yaml")
 }
-NEWEST = "89b2842d"
-"""0.6.0 was also released as c30dd11d, whose names and stored formats are those of this record."""
+"""0.6.0 was also released as c30dd11d, whose names and stored formats are those of 89b2842d."""
+NEWEST = "953cc4a6"
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
     'design.path="???"': "design.path=points.csv",

@@ -46,6 +46,7 @@ def test_readme_of_the_second_release(program, tmp_path):
         ("e0139dfc", "docs/guides/python.md"),
         ("0f18191e", "docs/guides/python.md"),
         ("89b2842d", "docs/guides/python.md"),
+        ("953cc4a6", "docs/guides/python.md"),
     ],
 )
 def test_python_examples(program, tmp_path, commit, path):

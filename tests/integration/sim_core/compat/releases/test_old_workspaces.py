@@ -32,13 +32,22 @@ from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 from tests.support.own_models.replayed import MEASURED, numbers_of_script, stored_numbers
 
-RELEASES = ("ab4ed16", "5c4aa13", "9c10224", "cb6c1a75", "e0139dfc", "0f18191e", "89b2842d")
+RELEASES = (
+    "ab4ed16",
+    "5c4aa13",
+    "9c10224",
+    "cb6c1a75",
+    "e0139dfc",
+    "0f18191e",
+    "89b2842d",
+    "953cc4a6",
+)
 ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
 ALL_WITH_SLOW_ONES_AT_NIGHT = [
     pytest.param(name, marks=pytest.mark.nightly if name.startswith(RELEASES[5:]) else ())
     for name in ALL
 ]
-"""0.5.0 and 0.6.0 have the schema of 0.4.0."""
+"""0.5.0 and later releases have the schema of 0.4.0."""
 
 
 def expect_numbers(table: pd.DataFrame, expected: list[dict]) -> None:
