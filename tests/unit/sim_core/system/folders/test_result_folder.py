@@ -129,11 +129,10 @@ def test_file_of_another_command_is_not_taken_for_an_edit(tmp_path):
         write_whole(tmp_path / "summary.json", "2")
 
 
-@pytest.mark.parametrize(
-    "file", sorted(ARCHIVES.glob("*[0-9]-sqlite.tar.xz")), ids=lambda f: f.name
-)
-def test_folders_of_earlier_releases_lose_what_these_wrote(tmp_path, file):
-    with tarfile.open(file) as archive:
+@pytest.mark.parametrize("release", ["ab4ed16", "5c4aa13", "9c10224", "cb6c1a75"])
+def test_folders_of_earlier_releases_lose_what_these_wrote(tmp_path, release):
+    """These releases kept no list of the files that they wrote."""
+    with tarfile.open(ARCHIVES / f"{release}-sqlite.tar.xz") as archive:
         members = [each for each in archive if "/experiments/" in each.name]
         archive.extractall(tmp_path, members, filter="data")
     top = tmp_path / "workspace/experiments"
