@@ -85,7 +85,9 @@ def test_same_points_give_the_same_claims_as_a_study_a_table_and_a_result_file()
 def test_curve_of_a_factor_has_only_its_own_lines():
     chart = quorumlab.load("both").plot(x="size", y="used")
     chart.save("size.svg")
-    drawn = re.findall(r'aria-label="size: (\d+); used: ([\d.]+);', Path("size.svg").read_text())
+    drawn = re.findall(
+        r'aria-label="size, log scale: (\d+); used: ([\d.]+);', Path("size.svg").read_text()
+    )
     assert {int(size): round(float(mean), 1) for size, mean in drawn} == {
         1: 11.5,
         2: 21.5,
