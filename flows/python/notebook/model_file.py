@@ -54,6 +54,7 @@ from quorumlab.flows.python.notebook.left_state import Change, LeftState, left_s
 from quorumlab.flows.python.notebook.lost_changes import LostChange, aliases_changed, lost_changes
 from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from quorumlab.flows.python.notebook.set_up import SetUp
+from quorumlab.flows.python.notebook.values import copying_iterators
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
@@ -226,6 +227,7 @@ def _is_written(change: Change, writer: Definitions, assigned: set[str]) -> bool
     return is_of_cells or id(holder) in writer.copied or change.way[-1][1] in assigned
 
 
+@copying_iterators()
 def _write_draft(
     cells: Cells,
     path: Path,

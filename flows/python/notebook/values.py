@@ -32,6 +32,7 @@ import functools
 import math
 import os
 import sys
+import warnings
 import zlib
 from abc import ABC, abstractmethod
 from collections import deque
@@ -57,6 +58,7 @@ from quorumlab.flows.python.notebook.module_parts import (
 )
 from quorumlab.flows.python.notebook.outline import outline
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.user_models.model_process.checkpoints.iterators import ITERATOR_REDUCERS
 
 MAX_READABLE = 1_000
 """The maximum length of arrays and bytes that are written as literals. Longer ones are
@@ -216,7 +218,7 @@ class Values(ABC):
 
     def stand_in_for(self, value: object) -> object:
         """Return a shallow copy, so that the file gets the value's contents, not a reference."""
-        copied = copy.copy(value)
+        copied = _shallow_copy(value)
         self.copied |= {id(value): value, id(copied): copied}
         self._originals[id(copied)] = value
         return copied
@@ -420,19 +422,48 @@ def _reduce_object(value: Any) -> tuple[Any, ...]:
     is_readable = kind is np.ndarray and value.ndim and 0 < value.size <= MAX_READABLE
     if is_readable and value.dtype.kind in "biuf" and value.flags.c_contiguous:
         return np.array, (value.tolist(), str(value.dtype)), None, None, None, None
-    reason = (
-        f"it is or holds a {kind.__module__.split('.')[0]}.{kind.__name__}, which cannot be stored"
-    )
+    reason = _why_not_stored(kind)
     if kind.__module__.split(".")[0] in ("IPython", "ipykernel", "ipywidgets", "marimo"):
         raise CannotCarry(reason, "Give the model plain values instead")
     try:
-        reducer = copyreg.dispatch_table.get(kind)
+        reducer = copyreg.dispatch_table.get(kind) or ITERATOR_REDUCERS.get(kind)
         parts = reducer(value) if reducer else value.__reduce_ex__(PROTOCOL)
     except Exception as error:  # libraries raise different exception types
         raise CannotCarry(reason, IN_THE_MODEL) from error
     if isinstance(parts, str):
         raise CannotCarry(reason, IN_THE_MODEL)
     return (*parts, None, None, None, None)[:6]
+
+
+def _shallow_copy(value: object) -> object:
+    """Return what `copy.copy` returns, also for the iterators that Python 3.14 does not copy."""
+    kind = type(value)
+    if kind in ITERATOR_REDUCERS:
+        constructor, arguments = ITERATOR_REDUCERS[kind](value)
+        return constructor(*arguments)
+    try:
+        return copy.copy(value)
+    except Exception as error:  # libraries raise different exception types
+        raise CannotCarry(_why_not_stored(kind), IN_THE_MODEL) from error
+
+
+def _why_not_stored(kind: type) -> str:
+    package = kind.__module__.split(".")[0]
+    if package == "itertools":
+        return f"it is or holds an itertools.{kind.__name__}, which this Python cannot copy"
+    return f"it is or holds a {package}.{kind.__name__}, which cannot be stored"
+
+
+@contextmanager
+def copying_iterators() -> Iterator[None]:
+    """Let Python 3.12 and 3.13 copy iterators such as `itertools.cycle` without a warning.
+
+    The warning says that Python 3.14 cannot copy them, and there they are refused by name. Until
+    then the copy is correct, and the caller's warning filters must not decide whether a model runs.
+    """
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", "Pickle, copy, .* from itertools", DeprecationWarning)
+        yield
 
 
 def _likely_modules(value: Any) -> Iterator[str]:

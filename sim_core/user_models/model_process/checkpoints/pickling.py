@@ -6,8 +6,8 @@ therefore has its own ways to save these things:
 - Lambdas, inner functions and local classes. A function keeps its module's variables, and shares
   its enclosed variables as before. cloudpickle would give a lambda its own copy of both, which
   changes results.
-- Weak references, views of arrays and dicts, closed files and free locks (`idle_objects`), and
-  indexes of Rtree (`spatial_index`).
+- Weak references, views of arrays and dicts, closed files and free locks (`idle_objects`),
+  counters (`iterators`), and indexes of Rtree (`spatial_index`).
 - Data frames that share memory until one of them is written to (`data_frames`).
 - Objects of which a process has only one, such as the generator behind `random.random`. They are
   saved by name.
@@ -32,7 +32,6 @@ from __future__ import annotations
 
 import gc
 import importlib
-import itertools
 import marshal
 import os
 import pickle  # noqa: TID251
@@ -50,6 +49,7 @@ from typing import Any
 from ..protocol import PACKAGE_FOLDER
 from . import data_frames, idle_objects
 from .containers import expect_restorable
+from .iterators import ITERATOR_REDUCERS
 from .obstacles import Obstacle, attributes_of, refused
 from .spatial_index import SavedIndexes
 
@@ -372,12 +372,6 @@ def _reduce_view(array: Any) -> Any:
     return type(array), (array.shape, array.dtype, base, offset, array.strides)
 
 
-def _reduce_count(counter: Any) -> Any:
-    """Read a counter from its text, `count(5)`: Python 3.14 no longer pickles it."""
-    numbers = repr(counter).partition("(")[2].rstrip(")").split(",")
-    return itertools.count, tuple(float(n) if "." in n else int(n) for n in numbers)
-
-
 def _dict_view_reducer(method: Any) -> Reducer:
     """Keep `keys()`, `values()` or `items()` a view of its dict, which is all that it refers to."""
     return lambda view: (method, tuple(gc.get_referents(view)))
@@ -398,7 +392,7 @@ REDUCERS: dict[type, Reducer] = {
     classmethod: lambda method: (classmethod, (method.__func__,)),
     staticmethod: lambda method: (staticmethod, (method.__func__,)),
     **dict.fromkeys((PosixPath, PurePosixPath), lambda path: (type(path), (str(path),))),
-    itertools.count: _reduce_count,
+    **ITERATOR_REDUCERS,
     weakref.ref: _reduce_reference,
     weakref.WeakMethod: _reduce_reference,
     weakref.WeakKeyDictionary: lambda weak: _then(type(weak), (), _update, list(weak.items())),
