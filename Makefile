@@ -4,6 +4,9 @@
 BIN       := .venv/bin
 READY     := .venv/.ready
 READY_DEV := .venv/.ready-dev
+# A second environment, for the tests that need Python 3.11. OLD_PYTHON may be the path of one.
+OLD_VENV  := .venv/python3.11
+OLD_PYTHON ?= 3.11
 MINUTES   ?= 10
 SCHEDULES ?= 10000
 SEED      ?= 1
@@ -17,13 +20,14 @@ WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/nightly tests/integration
 COMMIT    ?= $(shell git rev-parse HEAD 2>/dev/null)
 PART      ?= 1/1
 
-.PHONY: help setup setup-dev run test test-all test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
+.PHONY: help setup setup-dev setup-old-python run test test-all test-old-python test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
 
 help:  ## show this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | awk -F'\t' '{printf "  make %-15s %s\n", $$1, $$2}'
 
 setup: $(READY)  ## create .venv with every locked package (PYTHON=3.12 chooses its Python)
 setup-dev: $(READY_DEV)
+setup-old-python: $(OLD_VENV)/.ready
 
 $(READY): requirements.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
 	@deployments/setup.sh requirements.lock
@@ -32,6 +36,10 @@ $(READY): requirements.lock requirements-bootstrap.lock pyproject.toml deploymen
 $(READY_DEV): requirements.lock requirements-dev.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
 	@deployments/setup.sh requirements.lock requirements-dev.lock
 	@touch $(READY) $@
+
+$(OLD_VENV)/.ready: $(READY_DEV)
+	@PYTHON=$(OLD_PYTHON) QUORUMLAB_VENV=$(OLD_VENV) deployments/setup.sh requirements.lock requirements-dev.lock
+	@touch $@
 
 run: setup  ## run the quick-start experiment on Ray, or in worker processes if Ray cannot start
 	@echo "Fifty nodes vote on signatures of attacks. Ten of them collude. Are five voters enough?"
@@ -43,6 +51,9 @@ test: setup-dev  ## run the unit tests and a smoke test (minutes)
 test-all: test  ## also run the tests with services (Prefect, Ray, PostgreSQL, MLflow, browser) and test-share, or one PART of all, such as PART=1/4
 	@echo "To repeat the nightly tests among these: make test-share COMMIT=$(COMMIT)"
 	@$(WITH_SERVICES) --share=$(COMMIT) --part=$(PART) --durations 15 --ignore tests/integration/end_to_end/test_smoke.py
+
+test-old-python: setup-old-python  ## run the tests that need Python 3.11, in a second environment; a skip fails
+	@$(OLD_VENV)/bin/python -m pytest -n auto --maxprocesses 4 --old-python tests
 
 test-share: setup-dev  ## run the quick nightly tests, and the few that COMMIT (the current one) draws
 	@$(WITH_SERVICES) -m nightly --share=$(COMMIT) --verbose

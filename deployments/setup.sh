@@ -1,7 +1,8 @@
 #!/bin/sh
-# Create or update .venv from lock files:   deployments/setup.sh LOCK...
+# Create or update .venv (or the folder QUORUMLAB_VENV, relative to the clone) from lock files:   deployments/setup.sh LOCK...
 # Uses the first of Python 3.13, 3.12, 3.11 and 3.14 that runs here (or PYTHON); if there is none, uv downloads one.
 set -eu
+venv=${QUORUMLAB_VENV:-.venv}
 
 if [ "$(uname -sm)" = "Darwin x86_64" ]; then
     echo "make: Ray and Numba have no packages for Intel Macs. Use Apple silicon (without Rosetta) or Linux" >&2
@@ -22,25 +23,25 @@ if ! "$uv" --version >/dev/null 2>&1; then
     .uv/bin/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-bootstrap.lock
     uv=.uv/bin/uv
 fi
-if ! .venv/bin/python -c "" 2>/dev/null; then
+if ! "$venv/bin/python" -c "" 2>/dev/null; then
     for python in ${PYTHON:-3.13 3.12 3.11 3.14}; do
-        "$uv" venv --quiet --clear --no-python-downloads --python "$python" .venv 2>/dev/null && break
+        "$uv" venv --quiet --clear --no-python-downloads --python "$python" "$venv" 2>/dev/null && break
     done
-    [ -x .venv/bin/python ] || "$uv" venv --quiet --clear --python "${PYTHON:-3.13}" .venv
+    [ -x "$venv/bin/python" ] || "$uv" venv --quiet --clear --python "${PYTHON:-3.13}" "$venv"
 fi
-echo "set-up 2/4: $(.venv/bin/python --version) in .venv"
+echo "set-up 2/4: $("$venv/bin/python" --version) in $venv"
 echo "set-up 3/4: packages (about 2 GB, once; this takes a few minutes)"
-"$uv" pip sync --quiet --python .venv/bin/python --require-hashes "$@"
-"$uv" pip install --quiet --python .venv/bin/python --no-deps --no-build-isolation --editable .
+"$uv" pip sync --quiet --python "$venv/bin/python" --require-hashes "$@"
+"$uv" pip install --quiet --python "$venv/bin/python" --no-deps --no-build-isolation --editable .
 # If Python may not write bytecode, it would compile every import at each start.
 unused="ray/(air|data|llm|rllib|serve|train|tune)|debugpy|fontTools|mypyc|textual"
-[ -z "${PYTHONDONTWRITEBYTECODE:-}" ] || .venv/bin/python -W ignore::SyntaxWarning -m compileall -q -j 0 -x "/(tests|$unused)/" .venv/lib flows tasks sim_core deployments >/dev/null || true
+[ -z "${PYTHONDONTWRITEBYTECODE:-}" ] || "$venv/bin/python" -W ignore::SyntaxWarning -m compileall -q -j 0 -x "/(tests|$unused)/" "$venv/lib" flows tasks sim_core deployments >/dev/null || true
 echo "set-up 4/4: database templates for Prefect and MLflow"
-rm -f .venv/prefect.db .venv/prefect.new.db .venv/mlflow.db* .venv/mlflow.new.db
-PREFECT_HOME=$PWD/.venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$PWD/.venv/prefect.new.db \
-    .venv/bin/prefect server database upgrade -y >/dev/null && mv .venv/prefect.new.db .venv/prefect.db &
-MLFLOW_DISABLE_TELEMETRY=true .venv/bin/python -c \
-    "import pathlib, quorumlab.tasks.mlflow.database as m; m.provide_database(pathlib.Path('.venv'))" 2>/dev/null || true
+rm -f "$venv/prefect.db" "$venv/prefect.new.db" "$venv"/mlflow.db* "$venv/mlflow.new.db"
+PREFECT_HOME=$PWD/$venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$PWD/$venv/prefect.new.db \
+    "$venv/bin/prefect" server database upgrade -y >/dev/null && mv "$venv/prefect.new.db" "$venv/prefect.db" &
+MLFLOW_DISABLE_TELEMETRY=true "$venv/bin/python" -c \
+    "import pathlib, quorumlab.tasks.mlflow.database as m; m.provide_database(pathlib.Path('$venv'))" 2>/dev/null || true
 wait
-[ -f .venv/prefect.db ] && [ -f .venv/mlflow.db ] ||
+[ -f "$venv/prefect.db" ] && [ -f "$venv/mlflow.db" ] ||
     echo "make: the templates were not created; the first experiment of each workspace takes longer" >&2

@@ -28,11 +28,12 @@ SEEDS = (
 )
 """The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""
 SLOW = (784, 1075, 2794, 5200149)
+LEAVES_GZIP_OPEN = 47
+"""From Python 3.12 on, this model closes the file when it exits; see `parts.py`."""
+MARKS = dict.fromkeys(SLOW, pytest.mark.nightly) | {LEAVES_GZIP_OPEN: pytest.mark.old_python_too}
 
 
-@pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=[pytest.mark.nightly] * (seed in SLOW)) for seed in SEEDS]
-)
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=MARKS.get(seed, ())) for seed in SEEDS])
 def test_generated_model_gives_what_it_gives_by_hand_and_no_file_is_harmed(seed, tmp_path):
     verdict = try_model(seed, tmp_path, keep=True, parts=["stories"])  # see test_interventions.py
     if verdict.differences:
@@ -50,3 +51,4 @@ def test_seeds_include_each_kind_of_model_and_each_story():
     assert {case.has_seed_in_file for case in edited if case.is_command} == {True, False}
     assert any(case.holder.is_read_at_import for case in edited)
     assert any(case.story == "script" for case in edited)
+    assert "leave_gzip_open" in repr(cases.compose(LEAVES_GZIP_OPEN))

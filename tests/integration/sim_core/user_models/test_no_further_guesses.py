@@ -3,11 +3,9 @@
 import sqlite3
 import textwrap
 from contextlib import closing
-from importlib.metadata import version
 from pathlib import Path
 
 import pytest
-from packaging.version import Version
 
 from quorumlab.sim_core.user_models.trials import first_steps as trials
 from tests.support.commands.inline import call
@@ -65,6 +63,13 @@ class Split(Plant):
         self.datacollector.collect(self)
         self.calendar.collect(self)
         self.year += 1
+
+class SplitWithoutArgument(Split):
+    def __init__(self, hours, seed=None):
+        super().__init__(seed=seed)
+        self.hours = hours
+    def step(self):
+        Split.step(self, self.hours)
 """
 RULES = "def apply(world):\n    world.running = world.day < world.days\n"
 ONE, TABLES = "experiment.replicates=1", "output.tables=true"
@@ -125,11 +130,13 @@ def test_change_that_the_trial_has_missed_gets_a_warning():
     assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [71], [])
 
 
-@pytest.mark.skipif(
-    Version(version("mesa")) >= Version("3.5"), reason="Mesa passes no arguments to step()"
+@pytest.mark.parametrize(
+    "model",
+    # Mesa 3.5, which newer versions of Python get, passes no arguments to step().
+    ["SplitWithoutArgument", pytest.param("Split", marks=pytest.mark.old_python_only)],
 )
-def test_only_a_collector_that_precedes_all_changes_is_read_again():
-    found = ran("--model", "plant.py:Split", "parameters.hours=3", "simulation.steps=4", ONE)
+def test_only_a_collector_that_precedes_all_changes_is_read_again(model):
+    found = ran("--model", f"plant.py:{model}", "parameters.hours=3", "simulation.steps=4", ONE)
     last = [found.values(name) for name in ("year", "output", "twice")]
     assert (last, found.warnings) == ([[2023], [12], [24]], [])
 

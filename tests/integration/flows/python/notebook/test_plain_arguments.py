@@ -18,6 +18,13 @@ from quorumlab import UserError, calibrate, experiments, optimise, run
 from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 
+WEALTH_WITHOUT_SCENARIO = """
+    from mesa.examples.basic.boltzmann_wealth_model.model import BoltzmannScenario, BoltzmannWealth
+
+    class Wealth(BoltzmannWealth):
+        def __init__(self, n=100, width=10, height=10, seed=None):
+            super().__init__(BoltzmannScenario(n=n, width=width, height=height, rng=seed))
+"""
 MODEL = """
     import dataclasses, zlib
 
@@ -116,19 +123,26 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
     assert not Path("workspace").exists()
 
 
+@pytest.mark.old_python_too  # its Mesa has another `batch_run`
 @pytest.mark.usefixtures("models")
 @pytest.mark.filterwarnings("ignore::FutureWarning", "ignore::DeprecationWarning")
 @pytest.mark.parametrize(
     ("words", "steps"),
     [((*QUICK, "check_seed=false"), [4]), ((*ONLY_RUNS, "collect.every=2"), [0, 2, 4])],
 )
-def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps):
-    if "n" not in signature(BoltzmannWealth.__init__).parameters:
-        pytest.skip("Mesa 3.5's example takes a scenario, so `batch_run` cannot run this grid")
+def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps, request):
+    model = BoltzmannWealth
+    seeds = {}
+    if "scenario" in signature(model).parameters:  # since Mesa 3.5
+        write({"wealth.py": WEALTH_WITHOUT_SCENARIO})
+        model = importlib.import_module("wealth").Wealth
+        request.addfinalizer(lambda: sys.modules.pop("wealth"))
+        seeds = {"rng": [7]}  # `batch_run` now overwrites the grid's seed
     grid = {"n": [3, 5], "width": 2, "height": 2, "seed": [7]}
-    ours = pd.DataFrame(run(*words, model=BoltzmannWealth, parameters=grid, steps=4))
-    rows = mesa.batch_run(BoltzmannWealth, grid, max_steps=6, data_collection_period=1)
+    ours = pd.DataFrame(run(*words, model=model, parameters=grid, steps=4))
+    rows = mesa.batch_run(model, grid, max_steps=6, data_collection_period=1, **seeds)
     theirs = pd.DataFrame([row for row in rows if row["Step"] in steps])
+    theirs = theirs.astype({"Step": int})  # Mesa 3.5 gives its clock, which is a float
     pd.testing.assert_frame_equal(ours, theirs, check_like=True)
 
 

@@ -215,6 +215,7 @@ def test_workspace_opens_whole_after_a_killed_migration(used):
     expect_whole(used.expected)
 
 
+@pytest.mark.old_python_too
 @of_each_release
 def test_archive_is_reproduced_and_has_the_results_of_its_workspace(
     used, release, tmp_path_factory, monkeypatch
