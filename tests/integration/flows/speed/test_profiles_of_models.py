@@ -68,7 +68,8 @@ def test_cprofile_takes_over_where_py_spy_may_not_attach(tmp_path, monkeypatch):
     refusing.chmod(0o700)
     monkeypatch.setattr(time_profile, "py_spy", lambda: str(refusing))
     Path("flock.py").write_text(FUNCTION)
-    done, found = profile("--model", "flock.py:simulate", "parameters.n=400")
+    # cProfile measures wall time. A short run would let one pause outweigh the hot function.
+    done, found = profile("--model", "flock.py:simulate", "parameters.n=2000")
     assert first(found["time"]["functions"]) == ("count_near", "flock.py", None)
     totals = {each["function"]: each["total"] for each in found["time"]["functions"]}
     assert totals["simulate"] == pytest.approx(1, abs=0.01)
