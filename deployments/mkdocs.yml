@@ -163,6 +163,7 @@ nav:
       - built-in/plugins.md
   - Upgrades:
       - guides/upgrade.md
+      - releases/0.8.0.md
       - releases/0.7.0.md
       - releases/0.6.0.md
       - releases/0.5.0.md

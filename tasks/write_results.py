@@ -41,7 +41,8 @@ from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.findings.charts.gallery import Gallery, Section
+    from quorumlab.sim_core.findings.charts.gallery import Gallery
+    from quorumlab.sim_core.findings.findings import Section
 
 HIDDEN = {
     "number",
@@ -71,6 +72,8 @@ STEPS = "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 _get_shown_fields = attrgetter(*SHOWN)
 MIN_SAMPLES_OF_CURVE = 3
+EDITION = 2
+"""Raise this number after you correct what the files show. A repeated command then writes them again."""
 
 
 def write_results(
@@ -91,7 +94,9 @@ def write_results(
         runs = map(_run_fingerprint, outcome.results.records)
         inputs = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         messages = [outcome.answer and outcome.answer.texts, outcome.warnings]
-        generated = GeneratedFiles(session.folder, content_hash_in_parts([inputs, messages]))
+        generated = GeneratedFiles(
+            session.folder, content_hash_in_parts([EDITION, inputs, messages])
+        )
         has_other_runs = _has_other_runs(session.folder, outcome)
         if has_other_runs:
             _withdraw_earlier_result(session)

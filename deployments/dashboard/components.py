@@ -195,9 +195,7 @@ def tile(title: str, value: float | str, note: str = "", *, form: str = "{:,.0f}
         st.caption(for_markdown(note))
 
 
-def show_chart(
-    figure: alt.Chart | alt.LayerChart | alt.FacetChart, caption: str, *, key: str
-) -> None:
+def show_chart(figure: Any, caption: str, *, key: str) -> None:
     """Show a chart, with its description below it and for screen readers."""
     st.altair_chart(figure, key=key, alt=caption)
     st.caption(for_markdown(caption))

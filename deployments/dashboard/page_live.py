@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
-import altair as alt
 import pandas as pd
 import psutil
 import streamlit as st
@@ -18,14 +17,16 @@ from quorumlab.dashboard.queries import (
     run_table,
     step_metric_names,
 )
-from quorumlab.sim_core.analysis.curves import CARRIED
-from quorumlab.sim_core.analysis.spans import mean_samples, span_notes
+from quorumlab.sim_core.analysis.spans import mean_samples
+from quorumlab.sim_core.findings.charts.of_table import Placement
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
 # Throughput is averaged over several samples, because steps are committed in batches.
 RATE = "steps_per_minute"
 RATE_SAMPLES = 10
+MAX_NAMED = 6
+HEIGHT = 340
 
 CHARTS = {
     "Processors, percent": {
@@ -100,26 +101,22 @@ def _progress(name: str) -> None:
 
 
 def _curves(name: str, metric: str) -> None:
-    table = ui.query(metric_curves, name, metric, ui.max_points())
-    if table is None:
+    tables = ui.query(metric_curves, name, metric)
+    if tables is None:
         return
-    if table.empty:
+    if not tables:
         st.info(f"{for_markdown(metric)} has no value yet.", icon=":material/info:")
         return
-    last = table.groupby("point", sort=False).tail(1)
-    newest = "; ".join(f"{row.point}: {row.mean:.3g}" for row in last.head(6).itertuples())
-    notes = span_notes(int(table["width"].max()))
-    end = "span" if notes else "step"
-    caption = f"{metric}, mean over {table['runs'].max():,} replicates. Last {end}: {newest}."
-    if table["step"].nunique() == 1:  # a plain function has one step, which makes no line
-        points = alt.Y("point", sort=None, title=None).axis(labelLimit=200)
-        bars = alt.Chart(table).mark_bar().encode(alt.X("mean", title=metric), points)
-        ui.show_chart(bars, caption, key="bars")
-        return
-    if "is_carried" in table and table["is_carried"].any():
-        notes.append(CARRIED)
-    caption += "".join(f" {note.capitalize()}." for note in notes)
-    ui.show_lines(table, "step", "mean", caption, key="curves", series="point", title=metric)
+    (table,) = tables
+    if "step" in table.rows:
+        table = table.thinned(ui.max_points(), ui.max_points())
+    last = table.rows.dropna(subset="value").groupby("cell").tail(1).head(MAX_NAMED)
+    labels = table.arrangement.layout.labels
+    pairs = zip(last["cell"], last["value"], strict=True)
+    newest = "; ".join(f"{labels[cell]}: {value:.3g}" for cell, value in pairs)
+    caption = f"{metric}: {'; '.join(table.notes)}. Last step: {newest}."
+    chart = Placement(table).chart().properties(title=table.title, width="container", height=HEIGHT)
+    ui.show_chart(chart, caption, key="curves")
 
 
 def resource_samples(folder: Path) -> pd.DataFrame:

@@ -2,32 +2,41 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
-from sqlalchemy import Integer, event, func, literal_column, select
+from sqlalchemy import event, func, select
 
-from quorumlab.sim_core.analysis.curves import point_curves
+from quorumlab.sim_core.analysis.comparison.factors import Factor
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import stored_series
-from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.built_in.adapter.model import NETWORK
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS, METRIC_VALUES
+from quorumlab.sim_core.findings.figures.arrangement import arrange
+from quorumlab.sim_core.findings.figures.marks import Subject
+from quorumlab.sim_core.findings.figures.over_factors import over_factors
+from quorumlab.sim_core.findings.figures.over_steps import courses_of
+from quorumlab.sim_core.findings.figures.roles import POINT
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
 from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, OWN_COLUMNS
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import existing_workspace, read_ledger_settings
 
 MAX_CURVES = 12
@@ -134,63 +143,31 @@ def _is_network(ledger: Ledger, name: str) -> bool:
     return bool(find_experiment(ledger, name).config.get("model", NETWORK.name) == NETWORK.name)
 
 
-def _series_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd.DataFrame:
-    """Return `metric_curves` from stored series, with the column `is_carried`."""
+def metric_curves(ledger: Ledger, name: str, metric: str) -> list[FigureTable]:
+    """Return the table of a metric over the steps so far, with a curve for each of the first 12 points.
+
+    If the runs have a single step, return the table of the points' means. The list is empty if no
+    run has a value yet.
+    """
     records = [r for r in collect_results(ledger, name).records if r.point_index < MAX_CURVES]
     n_points = len({record.label for record in records})
-    n_replicates = max(1, MAX_ROWS // (n_points * max(1, *(r.ledger_rows for r in records))))
-    records = [record for record in records if record.replicate < n_replicates]
-    column = PREFIX + metric if metric in COLUMNS else metric
-    steps_of = partial(steps_in_parts, ledger)
-    finite = sys.float_info.max
-    most = max_points // n_points
-    curves = point_curves(steps_of, records, {column}.intersection, finite, most).get(column)
-    if curves is None:
-        return pd.DataFrame(columns=["point", "step", "mean", "runs", "width"])
-    tables = [
-        pd.DataFrame({"point": label, "step": c.steps, "mean": c.mean, "runs": c.n.astype(int)})
-        for label, c in sorted(curves.items())
+    is_network = _is_network(ledger, name)
+    n_steps = max(1, *(r.steps if is_network else r.ledger_rows for r in records))
+    n_replicates = max(1, MAX_ROWS // (n_points * n_steps))
+    # A run that is under way counts with the steps that it has.
+    started = [
+        replace(record, state=State.FINISHED)
+        for record in records
+        if record.replicate < n_replicates and record.steps
     ]
-    means = pd.concat(tables, ignore_index=True)
-    width = max(curve.width for curve in curves.values())
-    means = means[means["runs"] > 0].reset_index(drop=True).assign(width=width)
-    return means.assign(is_carried=any(curve.is_carried for curve in curves.values()))
-
-
-def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd.DataFrame:
-    """Return the mean of a metric over replicates: point, step, mean, runs, width.
-
-    Args:
-        ledger: An open ledger.
-        name: The experiment; its first 12 points are read.
-        metric: One of `step_metric_names`.
-        max_points: Rows to return at most. Each is the mean of a span of `width` steps.
-    """
-    if not _is_network(ledger, name):
-        return _series_curves(ledger, name, metric, max_points)
-    labels = point_labels(ledger, name)[:MAX_CURVES]
-    table = METRICS
-    value = METRICS.c[metric]
-    with ledger.reading() as connection:
-        longest = select(func.max(USES.steps_done))
-        steps = connection.execute(longest.where(USES.experiment == name)).scalar_one() or 1
-        width = Spans.of(steps, max_points // len(labels)).width
-        # PostgreSQL groups by an expression only if it has no parameter.
-        span = (table.c.step // literal_column(str(width), Integer)).label("span")
-        step = func.avg(table.c.step).label("step")
-        mean = func.avg(value).label("mean")
-        runs = (
-            select(USES.point, span, step, mean)
-            .join(table, table.c.run == USES.run)
-            .where(USES.experiment == name, USES.point < len(labels))
-            .where(USES.replicate < max(1, MAX_ROWS // (steps * len(labels))))
-            .where(table.c.step < USES.steps_done, value.is_not(None))
-            .group_by(USES.point, USES.run, span)
-            .subquery()
-        ).c
-        means = (func.avg(runs[name]).label(name) for name in ("step", "mean"))
-        wanted = select(runs.point, *means, func.count().label("runs"))
-        wanted = wanted.group_by(runs.point, runs.span).order_by(runs.point, runs.span)
-        found = pd.read_sql(wanted, connection)
-    found["point"] = [labels[index] for index in found["point"]]
-    return found.astype({"step": int, "mean": float}).assign(width=width)
+    if not started:
+        return []
+    time = readable_config(find_experiment(ledger, name)).output.time
+    source = Source(started, steps_of=partial(steps_in_parts, ledger), time=time)
+    labels = tuple(source.examples)
+    layout = Layout(labels, (Factor(POINT, labels),), True, True)
+    column = PREFIX + metric if metric in COLUMNS else metric
+    courses = courses_of(source, arrange(layout, None, [0]), [column])
+    if courses or all(run.metrics.get(metric) is None for run in started):
+        return list(courses.values())
+    return [over_factors(Subject(source, arrange(layout, 0), (Entry(metric, metric),)), "curves")]

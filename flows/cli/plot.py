@@ -23,7 +23,8 @@ def plot(
         Argument(help="Experiment name (default: the latest), or any table that compare can read."),
     ] = None,
     x: Annotated[
-        str | None, Option("--x", metavar="NAME", help="The x axis: a factor, an outcome, or step.")
+        str | None,
+        Option("--x", metavar="NAME", help="The x axis: a factor, an outcome, step, or a clock."),
     ] = None,
     y: Annotated[
         Repeated,
@@ -57,7 +58,7 @@ def plot(
         Repeated,
         Option(
             metavar="FACTOR=VALUE",
-            help="Divide each run's result by that of the control run with the same seed.",
+            help="Divide each point's mean by the mean of its control.",
         ),
     ] = None,
     kind: Annotated[
@@ -68,7 +69,11 @@ def plot(
     ] = None,
     output: Annotated[
         Path | None,
-        Option("--output", "-o", help="A .png, .svg, .pdf or .html file. Default: plot.png."),
+        Option(
+            "--output",
+            "-o",
+            help="A .png, .svg, .pdf or .html file, or .csv for the numbers. Default: plot.png.",
+        ),
     ] = None,
     point: Annotated[
         str | None, Option(metavar="COLUMN,...", help="Table columns that identify a point.")

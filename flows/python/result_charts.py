@@ -16,7 +16,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures.of_study import source_of, within
-from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.findings import Findings, altair_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import for_file
@@ -60,7 +60,7 @@ class ResultCharts:
 
     def _drawn(self, figure: Figure) -> alt.TopLevelMixin:
         """Return the chart that a figure describes."""
-        from quorumlab.sim_core.findings.figures.draw import draw
+        from quorumlab.sim_core.findings.charts.of_table import draw
 
         findings = self._conclude()
         history = self._history
@@ -76,7 +76,7 @@ class ResultCharts:
             lambda _: [history.results.steps],
         )
         try:
-            return draw(within(figure, self.config.comparison.where), source)
+            return draw(within(figure, self.config.comparison.where), source).chart
         finally:
             history.ledger.dispose()
 
@@ -84,22 +84,25 @@ class ResultCharts:
         """Chart a metric against the factors, or at each point if there are no factors."""
         from quorumlab.sim_core.findings.charts.points import intervals
         from quorumlab.sim_core.findings.charts.theme import Colours
+        from quorumlab.sim_core.findings.figures.source import Source
 
         views = self._conclude().views
         if views is not None:
-            return views().best_chart(metric)
+            return views().best_chart(metric).chart
         finished = [run for run in self._results.records if run.state == State.FINISHED]
         if not finished:
             raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")
         expect_known("metric", [metric], metric_names(finished))
-        return intervals(finished, [metric], Colours(self._results.labels))
+        return intervals(Source(finished), [metric], Colours(self._results.labels))
 
     def _charts(self) -> Iterator[tuple[str, alt.TopLevelMixin]]:
         # A figure of the study may show points that the `where` filter of `load` has excluded.
         findings = self._conclude()
         results = self._history.results if findings.figure_files else self._results
         for _, charts in findings.charts(lambda _: [results.steps]):
-            yield from ((for_file(name, charts), chart) for name, chart in charts.items())
+            yield from (
+                (for_file(name, charts), altair_of(chart)) for name, chart in charts.items()
+            )
 
     def _chart_without_a_file(self, name: str) -> alt.TopLevelMixin | None:
         """Return a chart such as `over_wait` for any metric.
@@ -114,7 +117,7 @@ class ResultCharts:
             return None
         layout = views().layout
         kinds = ["factors", *(["over", "map"][: len(layout.factors)] if layout.is_grid else [])]
-        return named_chart(views(), name) if kind in kinds else None
+        return named_chart(views(), name).chart if kind in kinds else None
 
     def _repr_html_(self) -> str:
         """Return the answer, its chart, the warnings and the main table as HTML."""

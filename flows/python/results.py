@@ -148,8 +148,9 @@ class Results(RunData, ResultCharts):
             name: The metric to draw, or the name of a chart in the folder `plots/`, such as
                 `"intervals"`. The default is the chart of the answer.
             metric: An alias of `y`.
-            x: The quantity on the horizontal axis: a factor, `"step"` or another outcome. The chart
-                averages over factors that no argument mentions.
+            x: The quantity on the horizontal axis: a factor, `"step"`, a series with the time of
+                each event, or another outcome. The chart averages over factors that no argument
+                mentions.
             y: The quantity to draw: an outcome, an expression, a series or a formula, or a list of
                 these.
             color: The factor or factors that determine the colour of each curve. If the study joins
@@ -158,8 +159,9 @@ class Results(RunData, ResultCharts):
             facet: A factor that splits the chart into panels, or two factors for the columns and
                 rows of panels.
             where: A filter on the points to draw, such as `{"tills": [2, 3]}`.
-            relative_to: The factor values of a control, such as `{"tills": 1}`. The result of each
-                run is divided by the result of the control run that has the same seed.
+            relative_to: The factor values of a control, such as `{"tills": 1}`. The mean of each
+                point is divided by the mean of the control that agrees with it in the other
+                factors.
             kind: `"line"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. The default depends on the
                 other arguments.
             log: The axes with a logarithmic scale: `"x"`, `"y"` or `"both"`.

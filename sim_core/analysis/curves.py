@@ -4,14 +4,14 @@ A mean over only the runs that are still going would mislead. If the small outbr
 mean of `recovered` would jump up with each end. So a run's final value stands in for its later steps.
 
 The steps of all runs may not fit into memory. `sum_groups` therefore reads a few runs at a time, and
-keeps only sums for each step (`running_sums.py`). If a curve turns out too long for a chart,
-`short_curves` reads its runs again, and averages each over spans of steps (`spans.py`).
+keeps only sums for each step (`running_sums.py`). If a curve turns out too long for MLflow,
+`short_curves` reads its runs again, and averages each over spans of steps (`spans.py`). Figures need
+single runs for their formulas and ratios, and read them with `aligned_runs.py`.
 """
 
 from __future__ import annotations
 
 import math
-import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
@@ -61,7 +61,7 @@ class GroupSums:
     series: dict[str, RunningSums] = field(default_factory=dict)
 
 
-class _Runs(NamedTuple):
+class RunsInFrame(NamedTuple):
     """Runs of one group that follow each other in a frame."""
 
     group: int
@@ -72,6 +72,7 @@ class _Runs(NamedTuple):
     """Run and step of each row."""
     lengths: Values
     ends: Values
+    records: Sequence[RunRecord]
 
 
 def sum_groups(
@@ -86,16 +87,19 @@ def sum_groups(
     `largest` are left out.
     """
     meanings = meanings_of(record for group in groups for record in group)
-    for index, own in groupby(_parts(steps_of, groups, choose), key=lambda part: part.group):
+    for index, own in groupby(
+        runs_in_frames(steps_of, groups, choose), key=lambda part: part.group
+    ):
         sums = GroupSums()
         for part in own:
             _add(sums, part, meanings, largest)
         yield index, sums
 
 
-def _parts(
+def runs_in_frames(
     steps_of: StepsOf, groups: Sequence[Sequence[RunRecord]], choose: Choice
-) -> Iterator[_Runs]:
+) -> Iterator[RunsInFrame]:
+    """Yield the chosen series of a few runs at a time, in the order of `steps_of`."""
     known = {(r.label, r.run_id): (index, r) for index, group in enumerate(groups) for r in group}
     for steps in steps_of([record for group in groups for record in group]):
         yield from _split(steps, known, choose)
@@ -103,7 +107,7 @@ def _parts(
 
 def _split(
     steps: pd.DataFrame, known: Mapping[tuple[str, str], tuple[int, RunRecord]], choose: Choice
-) -> Iterator[_Runs]:
+) -> Iterator[RunsInFrame]:
     """Yield the known runs of a frame by group."""
     names = [name for name in without_settings(steps.columns) if name not in COLUMNS]
     columns = {name: steps[name].to_numpy(np.float64, na_value=np.nan) for name in choose(names)}
@@ -131,7 +135,10 @@ def _split(
             rows = slice(bounds[min(own)], bounds[max(own) + 1])
             spans = np.array([_stand_in(record, lengths[n]) for n, record in own.items()])
             values = {name: column[rows] for name, column in columns.items()}
-            yield _Runs(group, names, values, (run[rows] - first, step[rows]), *spans.T)
+            places = run[rows] - first, step[rows]
+            yield RunsInFrame(
+                group, names, values, places, spans[:, 0], spans[:, 1], [*own.values()]
+            )
 
 
 def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
@@ -141,17 +148,19 @@ def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
     return 0, math.inf
 
 
-def _add(sums: GroupSums, part: _Runs, meanings: Meanings, largest: float) -> None:
+def _add(sums: GroupSums, part: RunsInFrame, meanings: Meanings, largest: float) -> None:
     sums.names.update(dict.fromkeys(part.names))
     has_step = np.bincount(part.places[1]) > 0
     for name in part.columns:
         if name not in sums.series:
             sums.series[name] = RunningSums(largest)
-        sums.series[name].add(_values(part, name, meanings), has_step, part.lengths, part.ends)
+        sums.series[name].add(
+            values_of_runs(part, name, meanings), has_step, part.lengths, part.ends
+        )
 
 
-def _values(part: _Runs, name: str, meanings: Meanings) -> Values:
-    """Return a series as `[n_runs, n_steps]`."""
+def values_of_runs(part: RunsInFrame, name: str, meanings: Meanings) -> Values:
+    """Return a series as `[n_runs, n_steps]`. Counts become cumulative."""
     values = np.full((len(part.ends), part.places[1].max() + 1), np.nan)
     values[part.places] = part.columns[name]
     if not meanings.of(name).is_count:
@@ -181,32 +190,9 @@ def short_curves(
     long = {key: sums for key, sums in found.items() if isinstance(sums, SpanSums)}
     if long:
         meanings = meanings_of(record for group in groups for record in group)
-        for part in _parts(steps_of, groups, {name for name, _ in long}.intersection):
+        for part in runs_in_frames(steps_of, groups, {name for name, _ in long}.intersection):
             for name in part.columns:
                 sums = long.get((name, part.group))
                 if sums:
-                    sums.add(_values(part, name, meanings), part.lengths, part.ends)
+                    sums.add(values_of_runs(part, name, meanings), part.lengths, part.ends)
     return {key: each if isinstance(each, Curve) else each.curve() for key, each in found.items()}
-
-
-def point_curves(
-    steps_of: StepsOf,
-    records: Sequence[RunRecord],
-    choose: Choice,
-    largest: float,
-    most: int = sys.maxsize,
-) -> dict[str, dict[str, Curve]]:
-    """Return the `short_curves` of a few points that are shown together, by series and label."""
-    runs: dict[str, list[RunRecord]] = {}
-    for record in records:
-        runs.setdefault(record.label, []).append(record)
-    labels = list(runs)
-    groups = list(runs.values())
-    points = dict(sum_groups(steps_of, groups, choose, largest))
-    charts = [
-        (name, own)
-        for name in choose(list(dict.fromkeys(name for s in points.values() for name in s.names)))
-        if (own := {index: s.series[name] for index, s in points.items() if name in s.series})
-    ]
-    curves = short_curves(steps_of, groups, charts, most, largest)
-    return {name: {labels[index]: curves[name, index] for index in own} for name, own in charts}

@@ -5,11 +5,12 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
-from quorumlab.sim_core.analysis.events import are_events, scale_of, share_interval
+from quorumlab.sim_core.analysis.events import Values, are_events, scale_of, share_interval
 from quorumlab.sim_core.analysis.measurements import (
     per_measurement,
 )
@@ -67,15 +68,46 @@ def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -
     mean = float((finite / scale).mean()) * scale + 0.0
     if finite.size == 1:
         return Interval(1, mean, None, None, None)
-    from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
-
     sd = float((finite / scale).std(ddof=1)) * scale
     if are_events(values) if is_binary is None else is_binary:
         ends = share_interval(int(finite.sum()), finite.size, 1 - CONFIDENCE)
         return Interval(int(finite.size), mean, *ends, sd)
-    quantile = float(stdtrit(finite.size - 1, (1 + CONFIDENCE) / 2))
-    half = quantile * sd / math.sqrt(finite.size)
+    half = float(t_quantile(finite.size)) * sd / math.sqrt(finite.size)
     return Interval(int(finite.size), mean, mean - half, mean + half, sd)
+
+
+def t_quantile(n: int | Values) -> Values:
+    """Return the multiple of the standard error that gives the 95 % interval of `n` values."""
+    from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
+
+    return np.asarray(stdtrit(n - 1, (1 + CONFIDENCE) / 2))
+
+
+class Samples(NamedTuple):
+    """Many samples at once, such as those of a point at each step. All arrays have the same shape."""
+
+    n: Values
+    mean: Values
+    sd: Values
+
+    def ends(self, *, is_binary: bool) -> tuple[Values, Values]:
+        """Return the ends that `interval` gives for each sample. They are NaN for fewer than two values.
+
+        >>> low, high = Samples(np.array([3.0]), np.array([2.0]), np.array([1.0])).ends(is_binary=False)
+        >>> low.round(3).tolist()
+        [-0.484]
+        """
+        if is_binary:
+            counts = zip((self.mean * self.n).tolist(), self.n.tolist(), strict=True)
+            ends = [
+                share_interval(round(k), int(n), 1 - CONFIDENCE) if n > 1 else (math.nan, math.nan)
+                for k, n in counts
+            ]
+            low, high = np.reshape(ends, (-1, 2)).T
+            return low, high
+        sizes, places = np.unique(np.maximum(self.n, 2), return_inverse=True)  # t is slow
+        half = t_quantile(sizes)[places] * self.sd / np.sqrt(sizes)[places]
+        return self.mean - half, self.mean + half
 
 
 def in_words(found: Interval | None) -> str:

@@ -68,8 +68,13 @@ class RunningSums:
         """
         self._count(values)
         self._flags[0, : len(has_step)] |= has_step
-        final, first = _finals(values, lengths)
+        final, first = final_values(values, lengths)
         self._finals.append(np.stack([final, first, ends], 1)[~np.isnan(final) & (first < ends)])
+
+    def add_complete(self, values: Values) -> None:
+        """Add runs `[n_runs, n_steps]` whose final values have been carried forward already."""
+        self._count(values)
+        self._flags[0, : values.shape[1]] = True
 
     def _grow(self, n_steps: int) -> None:
         more = n_steps - self._sums.shape[1]
@@ -136,7 +141,7 @@ class SpanSums:
         """Add runs, as `RunningSums.add` does."""
         steps = np.arange(self._spans.n_steps)
         values = values[:, : len(steps)]  # a running experiment may have grown meanwhile
-        final, first = _finals(values, lengths)
+        final, first = final_values(values, lengths)
         at_once = 1 + CARRIED_AT_ONCE // len(steps)
         for start in range(0, len(values), at_once):
             runs = slice(start, start + at_once)
@@ -146,8 +151,7 @@ class SpanSums:
             whole = np.where(stands_in, final[runs, None], np.nan)
             np.copyto(whole[:, : values.shape[1]], values[runs], where=~np.isnan(values[runs]))
             means = self._spans.means(np.where(np.abs(whole) <= self._largest, whole, np.nan))
-            never = np.zeros(len(means))
-            self._sums.add(means, np.ones(means.shape[1], dtype=bool), never, never)
+            self._sums.add_complete(means)
 
     def curve(self) -> Curve:
         """Return the curve. Each mean stands in the middle of the steps that have a value."""
@@ -158,7 +162,7 @@ class SpanSums:
         return Curve(steps, found.n, found.mean, found.sd, *self._traits, spans.width)
 
 
-def _finals(values: Values, lengths: Values) -> tuple[Values, Values]:
+def final_values(values: Values, lengths: Values) -> tuple[Values, Values]:
     """Return the final value of each run, and the first step that it may stand in for."""
     last = values.shape[1] - 1 - np.isnan(values)[:, ::-1].argmin(axis=1)
     return values[np.arange(len(values)), last], np.maximum(last + 1, lengths)

@@ -227,6 +227,11 @@ MOVED = {
     "quorumlab.flows.commands.clean": ["flows.clean_up"],
     f"quorumlab.{_COMPARISON}.over_steps": [f"{_COMPARISON}.early_ends"],
     f"quorumlab.{_COMPARISON}.sweeps.outcomes": [f"{_COMPARISON}.sweeps.two_groups"],
+    # Moved after 0.7.0.
+    "quorumlab.sim_core.findings.figures.draw": [
+        "sim_core.findings.charts.of_table",
+        "sim_core.findings.figures.source",
+    ],
 }
 """Each old module, and the modules below `quorumlab` that have its names now."""
 MOVED_MEMBERS = {

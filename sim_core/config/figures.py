@@ -5,7 +5,7 @@
       spread: {x: step, y: informed, color: rule, where: {churn: 0.1}}
 
 `Results.plot` and `quorumlab plot` take the same fields. This module checks what can be checked without
-points. `findings/figures` draws the charts.
+points. `findings/figures` computes the table of a figure.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class Figure(Frozen):
     """What a chart shows. The field names follow seaborn and Altair."""
 
     x: str | None = None
-    """A factor, `step`, or an outcome. The default is the strongest factor that has no other role."""
+    """A factor, `step`, a model's own clock, or an outcome. The default is the strongest factor that has no other role."""
     y: Names = Field((), max_length=12)
     """An outcome, an expression, a series or a formula, or a list of them. The default is the first outcome."""
     color: Names = Field((), max_length=3)
@@ -50,7 +50,7 @@ class Figure(Frozen):
     where: dict[str, Any] = Field({}, max_length=50)
     """The values of the points to draw, as in {loss: 0.5}."""
     relative_to: dict[str, Any] = Field({}, max_length=50)
-    """The values of the control. Each run is divided by the control's run with the same seed."""
+    """The values of the control. Each point's mean is divided by the mean of its control."""
     kind: Literal["line", "heatmap", "box", "ecdf", "shares"] | None = None
     """The kind of chart. By default, quorumlab chooses it from the other fields."""
     log: Annotated[tuple[Literal["x", "y"], ...], BeforeValidator(_as_axes)] = ()

@@ -21,7 +21,8 @@ The builders
   tables that `quorumlab compare` shows.
 - `of_changes`: what an edit has done. `of_inputs`: which inputs matter.
 - `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
-- `charts` has the charts, and `prose` the parts of the text on methods for a paper.
+- `figures` computes the tables of figures, and `charts` draws them and the other charts.
+- `prose` has the parts of the text on methods for a paper.
 
 For example, this is all that a new kind of study must return to appear in every output:
 

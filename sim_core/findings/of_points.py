@@ -155,13 +155,15 @@ def findings_of_points(
     @cache
     def views() -> Views:
         from quorumlab.sim_core.findings.charts.views import Views  # slow
+        from quorumlab.sim_core.findings.figures.source import Source
 
-        return Views(layout, records, sweep)
+        means = {point.label: point.intervals for point in points}
+        return Views(layout, Source(records, sweep, time=time or TimeConfig(), known_means=means))
 
     def charts(steps_of: StepsOf) -> Iterator[Section]:
         from quorumlab.sim_core.findings.charts.gallery import sections  # slow
 
-        return sections(points, records, report, steps_of, time or TimeConfig(), views())
+        return sections(points, report, steps_of, views())
 
     figure = for_file(sweep.figure) if report and sweep and report.is_sweep else "intervals"
     if change_steps(records):

@@ -14,6 +14,8 @@ guess stands if one column remains, or a grid of numbers. Two columns of texts a
 beside `policy`, a column `city` may be a second setting, or a condition that pairs the runs. The
 error then has a command for each reading.
 
+`quorumlab plot` needs less guessing, since its figure names settings (`settings_of_figure`).
+
 `roles.py` decides whether this guess is needed.
 """
 
@@ -68,6 +70,13 @@ def points_of(
         ],
     ]
     found = _without_aliases(shape, next(filter(None, choices), []))
+    results = set(map(cells.find, request.figure.results))
+    planned = [
+        name for name in dict.fromkeys([*found, *choices[0], *numbers]) if name not in results
+    ]
+    of_figure = settings_of_figure(cells, request, planned, runs)
+    if of_figure:  # a figure averages over any further setting, so none of them is ambiguous
+        return list(dict.fromkeys([*of_figure, *_without_aliases(shape, planned)]))
     enough = [
         name for name in found if runs and not shape.is_key(runs) and shape.is_key([name, *runs])
     ]
@@ -118,6 +127,25 @@ def points_of(
         f"If each variant has its own column, pass these as --columns. If there is only one, pass --point {NONE}",
     ]
     raise UserError("\n  ".join(lines))
+
+
+def settings_of_figure(
+    cells: Cells, request: Request, points: Sequence[str], runs: Sequence[str]
+) -> list[str]:
+    """Return the columns that a figure uses as settings. `points` are known to be settings already.
+
+    The column of `x` is a result only if it follows no plan, and the runs are told apart without it.
+    """
+    figure = request.figure
+    found = list(filter(None, map(cells.find, figure.settings)))
+    x = cells.find(figure.x) if figure.x else None
+    if x is None:
+        return found
+    shape = Structure(cells.frame, cells.decimal)
+    repeats = 2 * shape.n_groups([x]) <= len(cells.frame) and _follows_a_plan(shape, x, runs)
+    has_runs = bool(request.points) or bool(runs and (points or found))
+    is_result = x in cells.numeric and x not in points and has_runs and not repeats
+    return found if is_result else [x, *found]
 
 
 def text_settings(cells: Cells, names: Sequence[str], runs: Sequence[str]) -> list[str]:

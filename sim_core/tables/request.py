@@ -5,11 +5,25 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 ROW = "row"
 """As `--run`, says that each row is a run. As `--seed`, it pairs the cells of a row."""
 NONE = "none"
 """As `--point`, says that all runs are of one point."""
+
+
+class FigureColumns(NamedTuple):
+    """The names in a figure, which say what their columns are. Some of them may be no columns."""
+
+    settings: tuple[str, ...] = ()
+    """Those that select points, or give them their colour or panel."""
+    x: str | None = None
+    """Usually a setting too. But a figure may also show one result over another."""
+    results: tuple[str, ...] = ()
+
+
+NO_FIGURE = FigureColumns()
 
 
 @dataclass(frozen=True)
@@ -27,6 +41,7 @@ class Request:
     """Columns that identify a run of a point."""
     command: tuple[str, ...] = ("quorumlab", "compare", "FILE")
     """The user's command without these options, for advice."""
+    figure: FigureColumns = NO_FIGURE
 
     @property
     def names(self) -> list[str]:

@@ -24,7 +24,7 @@ from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.files import FILE
 from quorumlab.sim_core.tables.layouts import Layout, named
-from quorumlab.sim_core.tables.points import points_of, text_settings
+from quorumlab.sim_core.tables.points import points_of, settings_of_figure, text_settings
 from quorumlab.sim_core.tables.request import NONE, ROW, Request
 from quorumlab.sim_core.tables.structure import Structure
 from quorumlab.sim_core.text.messages import listed
@@ -89,7 +89,8 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     settings = _varying(cells, [name for name in rest if name in marked])
     if not request.points:
         points = named(layout.point, free) or [name for name in settings if name in declared]
-        if len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any():
+        is_sample = len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any()
+        if is_sample and request.figure.x is None:
             raise UserError(
                 "no two runs have the same settings, so there are no replicates to test. To group "
                 "the runs by only some settings, pass those settings as --point. Choose from: "
@@ -97,6 +98,8 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
             )
         if not points and not (layout.settings_between and declared):
             points = points_of(cells, request, rest, free, runs)
+    points = list(dict.fromkeys([*points, *settings_of_figure(cells, request, points, runs)]))
+    if not request.points:
         seeds = seeds or [name for name in pairing if name not in points]
     runs = [name for name in runs if name not in points]
     if FILE in free and not chosen and _tells_runs_apart(cells, [*points, *runs]):

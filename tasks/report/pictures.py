@@ -20,8 +20,9 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.prepared_pool import PreparedPool
 
 if TYPE_CHECKING:  # they import Altair, which is slow
-    from quorumlab.sim_core.findings.charts.gallery import Gallery, Section
+    from quorumlab.sim_core.findings.charts.gallery import Gallery
     from quorumlab.sim_core.findings.charts.theme import Drawing, Picture
+    from quorumlab.sim_core.findings.findings import Section
 
 
 def prepare_drawing() -> None:
@@ -40,8 +41,9 @@ Each takes almost a second to start, and a command cannot keep more than 3 of th
 def write_pictures(
     sections: Iterable[Section], folder: Path, origin: str
 ) -> tuple[Gallery, list[Path]]:
-    """Write each chart as SVG, PNG and PDF. Return the pictures by section, and the file paths."""
+    """Write each chart as SVG, PNG, PDF and CSV. Return the pictures by section, and the file paths."""
     from quorumlab.sim_core.findings.charts.gallery import drawings
+    from quorumlab.sim_core.findings.charts.source_data import csv_of
 
     gallery: Gallery = {}
     files: list[Path] = []
@@ -49,15 +51,18 @@ def write_pictures(
     try:
         if DRAWERS.n_started:
             futures = [
-                (title, threads.submit(DRAWERS.call, _draw, drawing, origin))
-                for title, drawing in drawings(sections)
+                (title, threads.submit(DRAWERS.call, _draw, drawing, origin), csv_of(chart))
+                for title, drawing, chart in drawings(sections)
             ]
-            drawn = ((title, future.result()) for title, future in futures)
+            drawn = ((title, future.result(), csv) for title, future, csv in futures)
         else:
-            drawn = ((title, _draw(drawing, origin)) for title, drawing in drawings(sections))
-        for title, (picture, contents) in drawn:
+            drawn = (
+                (title, _draw(drawing, origin), csv_of(chart))
+                for title, drawing, chart in drawings(sections)
+            )
+        for title, (picture, contents), csv in drawn:
             gallery.setdefault(title, []).append(picture)
-            for name, content in contents.items():
+            for name, content in (contents | {f"{picture.name}.csv": csv}).items():
                 write_whole(folder / name, content)
                 files.append(folder / name)
     finally:

@@ -8,27 +8,29 @@ from functools import partial
 from itertools import count
 from pathlib import Path
 
-import altair as alt
-
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.charts.of_table import draw
+from quorumlab.sim_core.findings.charts.source_data import csv_of
 from quorumlab.sim_core.findings.charts.theme import drawing_of
-from quorumlab.sim_core.findings.figures.draw import Source, draw
 from quorumlab.sim_core.findings.figures.of_study import source_of, within
+from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.values import formula_of
+from quorumlab.sim_core.findings.findings import Chart, altair_of
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.metrics.expressions import parse_expression
+from quorumlab.sim_core.runs.slices import conditions_of
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.sim_core.tables.request import ROW, Request
+from quorumlab.sim_core.tables.request import ROW, FigureColumns, Request
 from quorumlab.sim_core.tables.runs import results_of_table
 from quorumlab.tasks.read_table import read_tables
 from quorumlab.tasks.report.page import figure_page
 
-SUFFIXES = (".png", ".svg", ".pdf", ".html")
+SUFFIXES = (".png", ".svg", ".pdf", ".html", ".csv")
 
 
 def chosen_file(output: Path | None) -> Path:
@@ -47,7 +49,7 @@ def chosen_file(output: Path | None) -> Path:
     return output
 
 
-def chart_of_experiment(name: str | None, workspace: Path, figure: Figure) -> alt.TopLevelMixin:
+def chart_of_experiment(name: str | None, workspace: Path, figure: Figure) -> Chart:
     """Return a chart of an experiment.
 
     Args:
@@ -81,7 +83,7 @@ def chart_of_experiment(name: str | None, workspace: Path, figure: Figure) -> al
 
 def chart_of_table(
     sources: Sequence[str], workspace: Path, request: Request, sheet: str | None, figure: Figure
-) -> tuple[alt.TopLevelMixin, list[str]]:
+) -> tuple[Chart, list[str]]:
     """Return a chart of another program's table, and the notes on how the table was read.
 
     Args:
@@ -96,17 +98,28 @@ def chart_of_table(
     """
     keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
     tables = read_tables(sources, keys, workspace, sheet)
-    request = replace(request, command=("quorumlab", "plot", *sources))
+    command = ("quorumlab", "plot", *sources, *_as_options(figure))
+    across = [] if figure.x in (None, STEP) else [str(figure.x)]
+    # The name of a column is taken whole, also if it has a hyphen.
+    columns = [text for text in (*figure.y, *across) if tables.find(text)]
+    of_y, of_x = (
+        [name for text in texts for name in formula_of(text, columns).operands]
+        for texts in (figure.y, across)
+    )
+    selecting = [*conditions_of(figure.where), *conditions_of(figure.relative_to)]
+    named = FigureColumns(
+        (*figure.color, *figure.facet, *selecting),
+        next(iter(across), None),
+        tuple(name for name in of_y if name in figure.y),
+    )
+    request = replace(request, command=command, figure=named)
     table = results_of_table(tables, request)
-    axis_values = [*figure.y, *([figure.x] if figure.x not in (None, STEP) else [])]
-    operands = [
-        name for text in axis_values for name in formula_of(str(text), table.metrics).operands
-    ]
     settings = table.runs[0].point
     results = [
         name
-        for name in operands
-        if (name not in settings and name.isidentifier()) or parse_expression(name)
+        for name in (*of_y, *of_x)
+        if (name not in settings and (name.isidentifier() or tables.find(name)))
+        or parse_expression(name)
     ]
     if set(results) - {name for run in table.runs for name in run.metrics}:
         table = results_of_table(tables, replace(request, metrics=tuple(dict.fromkeys(results))))
@@ -119,9 +132,23 @@ def chart_of_table(
         raise UserError(error, code=error.code, advice=advice) from error
 
 
-def write_chart(chart: alt.TopLevelMixin, file: Path) -> None:
-    """Write a chart in the format of the file's suffix."""
-    drawing = drawing_of("plot", chart)
+def _as_options(figure: Figure) -> list[str]:
+    """Return the options of the command that describe a figure."""
+    log = "both" if len(figure.log) == 2 else next(iter(figure.log), None)
+    options = {"x": [figure.x], "y": figure.y, "color": figure.color, "facet": figure.facet}
+    for flag, where in (("where", figure.where), ("relative-to", figure.relative_to)):
+        pairs = conditions_of(where).items()
+        options[flag] = [f"{name}={','.join(map(str, values))}" for name, values in pairs]
+    options |= {"kind": [figure.kind], "log": [log]}
+    return [f"--{flag}={value}" for flag, values in options.items() for value in values if value]
+
+
+def write_chart(chart: Chart, file: Path) -> None:
+    """Write a chart, or its table, in the format of the file's suffix."""
     suffix = file.suffix.lower()
+    if suffix == ".csv":
+        write_whole(file, csv_of(chart))
+        return
+    drawing = drawing_of("plot", altair_of(chart))
     is_page = suffix == ".html"
     write_whole(file, figure_page(drawing) if is_page else drawing.draw().content(suffix))

@@ -7,10 +7,12 @@ A chart passes through three forms, so that each output pays only for what it ne
 2. A `theme.Drawing` is that chart as Vega-Lite's JSON. It is only text, so another process can draw it.
 3. A `theme.Picture` is the drawn SVG. Its files are SVG, PNG and PDF (`drawing`, `metadata`).
 
-The charts themselves are in `points` (means, differences and rankings), `gallery` (curves over the
-steps), `views` (a metric over factors), `outcomes` (a sweep's first figure), `tradeoffs`,
-`uncertainty` and `agents`. `factors` chooses the views that become files, `assembly` turns their
-templates into charts, and `theme` has the colours.
+A figure over factors or over time gets its numbers as a table from `findings/figures`, and `of_table` places
+its rows, with the encodings of `view_parts`. For an experiment that describes no figures, these modules
+choose them: `views` and `factors` (a metric over factors), `outcomes` (a sweep's first figure) and
+`time_courses`. The other charts show results of the analysis: `points` (means, differences and rankings),
+`tradeoffs`, `uncertainty` and `agents`. `assembly` turns templates into charts, `theme` has the colours, and
+`source_data` writes a chart's numbers as CSV.
 
 For example, a sweep of `rate` whose only outcome is `wait` gets the chart `over_wait` first.
 `factors.named_chart` asks `Views` for it, and it ends as `plots/over_wait.png`.

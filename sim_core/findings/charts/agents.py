@@ -13,7 +13,8 @@ import pyarrow as pa
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import RunTables
 from quorumlab.sim_core.analysis.table_metrics import groups_in, is_number, last_rows
-from quorumlab.sim_core.findings.charts.theme import PALETTE, Colours, drawable
+from quorumlab.sim_core.findings.charts.theme import PALETTE, Colours
+from quorumlab.sim_core.findings.figures.axes import drawable
 from quorumlab.sim_core.findings.prose import span_of
 
 # The limits on runs and agents hold for each point.
@@ -67,7 +68,7 @@ def _distributions(
         | dict(zip(LEVELS, np.percentile(values, list(LEVELS.values())), strict=True))
         for name in names
         for label, agents in points.items()
-        if len(values := drawable(agents[name].to_pandas()).dropna())
+        if len(values := pd.Series(drawable(agents[name].to_pandas().astype(float))).dropna())
     ]
     if not rows:
         return None

@@ -3,29 +3,22 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
-from typing import Any, NamedTuple
 
-import altair as alt
-
-from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import OUTCOMES, Sweep
-from quorumlab.sim_core.analysis.comparison.sweeps.lines import group_codes
 from quorumlab.sim_core.findings.charts.outcomes import outcomes_chart
-from quorumlab.sim_core.findings.charts.points import evenly
-from quorumlab.sim_core.findings.charts.view_parts import colours_of, texts_of
 from quorumlab.sim_core.findings.charts.views import Views
+from quorumlab.sim_core.findings.findings import FigureChart
 
 MAX_METRICS = 4
 MAX_CURVES = 8
 MAX_LEVELS = 24
-MAX_COURSES = 10
 
 
 def factor_charts(
     views: Views, metrics: Sequence[str], sweep: Sweep | None
-) -> dict[str, alt.TopLevelMixin]:
+) -> dict[str, FigureChart]:
     """Return charts of the first metrics that vary, by name. Those of a sweep's answer come first."""
     kinds = list(_kinds(views))
     varying = islice(filter(views.varies, metrics if kinds else ()), MAX_METRICS)
@@ -59,52 +52,12 @@ def _kinds(views: Views) -> Iterator[str]:
         yield "factors"
 
 
-def named_chart(views: Views, name: str) -> alt.TopLevelMixin:
+def named_chart(views: Views, name: str) -> FigureChart:
     """Return a chart such as `over_wait`, `map_wait` or `factors_wait`."""
     kind, metric = name.split("_", 1)
     if kind == "factors":
         return views.each_factor(metric)
-    return views.chart(views.usual(metric)._replace(kind="map" if kind == "map" else "curves"))
-
-
-class Line(NamedTuple):
-    """Points of a grid that differ in one factor, whose value gives them their colour."""
-
-    names: Mapping[str, str]
-    """That value as text, by label."""
-    styles: dict[str, Any]
-    note: str
-    """The values of the other factors."""
-
-
-def line_through(sweep: Sweep, preferred: str = "") -> Line:
-    """Return points along the strongest factor, where it changes the leading outcome most.
-
-    Factors whose names begin with `preferred` come first.
-    """
-    layout = sweep.layout
-    first = sweep.lead
-    axes = sweep.axes(first)
-    finite = first.column.finite
-    axis = next((k for k in axes if layout.factors[k].name.startswith(preferred)), axes[0])
-    factor = layout.factors[axis]
-    codes = layout.codes[:, axis]
-    groups = group_codes(layout.codes, [axis])
-    lines: dict[int, dict[str, int]] = {}
-    for cell in (cell for cell in codes.argsort().tolist() if layout.labels[cell] in finite):
-        lines.setdefault(groups[cell], {})[layout.labels[cell]] = cell
-
-    def change(line: Mapping[str, int]) -> float:
-        means = [mean_of(finite[label]) for label in line]
-        return max(means) - min(means)
-
-    cells = max(lines.values(), key=change)
-    texts = texts_of(factor)
-    names = {label: texts[codes[cells[label]]] for label in evenly([*cells], MAX_COURSES)}
-    colours = colours_of(factor, [*names.values()], "value")
-    cell = min(cells.values())
-    others = ", ".join(
-        f"{f.name} {f.text(f.values[cell])}" for f in layout.factors if f is not factor
-    )
-    styles = {"color": colours["color"], "strokeDash": colours["dash"]}
-    return Line(names, styles, f"; at {others}" if others else "")
+    view = views.usual(metric)
+    if kind == "map" and view.color is None:  # no other factor varies on the lines of the first
+        view = view._replace(color=next(k for k in views.axes_of(metric) if k != view.x))
+    return views.chart(view._replace(kind="map" if kind == "map" else "curves"))

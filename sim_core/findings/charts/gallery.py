@@ -1,74 +1,54 @@
-"""Select the charts of a report, and draw the time series."""
+"""Select the charts of a report."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import chain, islice
-from typing import Any
 
 import altair as alt
 import numpy as np
 import pandas as pd
 from altair.utils.schemapi import debug_mode
 
-from quorumlab.sim_core.analysis.comparison.comparison import by_p_value
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
 from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.curves import CARRIED, point_curves, series_behind
+from quorumlab.sim_core.analysis.curves import series_behind
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.interventions import change_steps
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.analysis.running_sums import Curve
-from quorumlab.sim_core.analysis.spans import mean_samples, span_notes
-from quorumlab.sim_core.config.experiment import TimeConfig
-from quorumlab.sim_core.findings.charts.factors import Line, factor_charts, line_through
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.spans import mean_samples
+from quorumlab.sim_core.findings.charts.factors import factor_charts
 from quorumlab.sim_core.findings.charts.points import effects, intervals, standings
-from quorumlab.sim_core.findings.charts.theme import (
-    GREY,
-    MAX_DRAWN,
-    Colours,
-    Drawing,
-    Picture,
-    drawing_of,
-    heading,
-    metric_label,
-    series,
-    with_intervals,
-)
+from quorumlab.sim_core.findings.charts.theme import Colours, Drawing, Picture, drawing_of, series
+from quorumlab.sim_core.findings.charts.time_courses import DefaultCourses
 from quorumlab.sim_core.findings.charts.tradeoffs import chances_by_price, plane
 from quorumlab.sim_core.findings.charts.uncertainty import (
-    band_curves,
-    difference_curves,
     shares_of_variance,
     tornado_chart,
     value_of_information,
 )
 from quorumlab.sim_core.findings.charts.views import Views
-from quorumlab.sim_core.metrics.expressions import LENGTH
+from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.findings import Chart, Section, altair_of
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.system.machine.operating_system import allowed_processors
 from quorumlab.sim_core.text.escaping import for_file
 
 MAX_X_VALUES = 300
 WIDTH = 400
-HEIGHT = 220
 MAX_METRICS = 4
-MAX_CURVES = 8
 INTERVENTION = "intervention"
 OVER_STEPS = "Over steps"
-LEAD_IN = 5
-"""The chart of that name shows at least so many steps before the change."""
-STEPS = TimeConfig()
 Gallery = dict[str, list[Picture]]
 """Pictures by the title of their section."""
-Section = tuple[str, Mapping[str, alt.TopLevelMixin]]
-"""A title, and charts by name."""
 
 
 def render(parts: Iterable[Section]) -> Gallery:
     """Render the sections that have charts."""
     pictures: Gallery = {}
-    for title, drawing in drawings(parts):
+    for title, drawing, _ in drawings(parts):
         pictures.setdefault(title, []).append(drawing.draw())
     return pictures
 
@@ -89,25 +69,21 @@ def main_charts(parts: Iterable[Section]) -> Iterator[Section]:
             return
 
 
-def drawings(parts: Iterable[Section]) -> Iterator[tuple[str, Drawing]]:
-    """Yield each chart of some sections, with the title of its section."""
+def drawings(parts: Iterable[Section]) -> Iterator[tuple[str, Drawing, Chart]]:
+    """Yield each chart of some sections, with the title of its section and its drawing."""
     with debug_mode(False):  # or Altair checks each part of a chart against its schema
         for title, charts in parts:
             for name, chart in charts.items():
-                yield title, drawing_of(for_file(name, charts), chart)
+                yield title, drawing_of(for_file(name, charts), altair_of(chart)), chart
 
 
 def sections(
-    points: Sequence[PointResult],
-    records: Sequence[RunRecord],
-    report: Report | None,
-    steps_of: StepsOf,
-    time: TimeConfig,
-    views: Views,
+    points: Sequence[PointResult], report: Report | None, steps_of: StepsOf, views: Views
 ) -> Iterator[Section]:
     """Yield the charts of an experiment. The first one shows its answer."""
-    finished = [record for record in records if record.state == "finished"]
-    meanings = meanings_of(records)
+    source = views.source
+    finished = source.finished
+    meanings = source.meanings
     drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
     shown = meanings.told(drawn)
     if not shown:
@@ -129,76 +105,22 @@ def sections(
         behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted)
         return [name for name in dict.fromkeys(behind) if name is not None]
 
+    over_time = DefaultCourses(replace(source, steps_of=steps_of), points, report, colours)
+
     def courses() -> Iterator[Section]:
         has_factors = not (report and report.uncertainty)
+        yield "Factors", factor_charts(views, of_metrics, sweep) if has_factors else {}
         yield (
-            "Factors",
-            factor_charts(views, of_metrics, sweep) if has_factors else {},
+            OVER_STEPS,
+            over_time.with_bands() if report and report.bands else over_time.means(choose),
         )
-        if report and report.bands:
-            yield OVER_STEPS, dict(_band_charts(report, meanings, colours))
-            return
-        line = line_through(sweep) if sweep and sweep.layout.is_grid else None
-        labels = line.names if line else _labels_to_plot(points, report)
-        runs = [record for record in finished if record.label in labels]
-        curves = {
-            f"curve_{metric}": step_curves(
-                own, metric, meanings, len(points), line or colours, time
-            )
-            for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN, MAX_X_VALUES).items()
-        }
-        yield OVER_STEPS, {name: chart for name, chart in curves.items() if chart}
 
     changes = change_steps(finished)
     if changes:
-        line = line_through(sweep, "intervention.") if sweep and sweep.layout.is_grid else None
-        labels = line.names if line else _labels_to_plot(points, report)
-        runs = [record for record in finished if record.label in labels]
-        leading = [*told, *ranked[:1], *shown]
-        chart = _parting(steps_of, runs, leading, changes, len(points), line or colours, time)
+        chart = over_time.parting([*told, *ranked[:1], *shown], changes)
         yield "The intervention", {INTERVENTION: chart} if chart else {}
-    of_points = _of_points(finished, shown, compared, report, colours)
+    of_points = _of_points(source, shown, compared, report, colours)
     yield from chain(courses(), of_points) if sweep else chain(of_points, courses())
-
-
-def _parting(
-    steps_of: StepsOf,
-    runs: Sequence[RunRecord],
-    metrics: Sequence[str],
-    changes: Sequence[int],
-    n_points: int,
-    colours: Colours | Line,
-    time: TimeConfig,
-) -> alt.TopLevelMixin | None:
-    """Plot the series behind some metrics, each in a panel with a line at the step of each intervention.
-
-    Most of the warm-up is left out. It is the same for all, and its transient would set the scale.
-    """
-    meanings = meanings_of(runs)
-
-    def choose(names: Sequence[str]) -> list[str]:
-        behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in metrics)
-        return [name for name in dict.fromkeys(behind) if name is not None][:MAX_METRICS]
-
-    panels: list[Any] = []
-    for metric, curves in point_curves(steps_of, runs, choose, MAX_DRAWN).items():
-        end = max(run.details.get(LENGTH, run.horizon) for run in runs)
-        begin = changes[0] - max(LEAD_IN, (end - changes[0]) // 2) if end > changes[0] else 0
-        late = {label: _part_of(curve, begin) for label, curve in curves.items()}
-        panels.append(step_curves(late, metric, meanings, n_points, colours, time, changes))
-    panels = [panel for panel in panels if panel is not None]
-    if len(panels) < 2:
-        return next(iter(panels), None)
-    return alt.concat(*panels, columns=2)
-
-
-def _part_of(curve: Curve, begin: int) -> Curve:
-    """Return a curve from a step on. Of a long one, every Nth step is kept, counted from its end."""
-    places = np.flatnonzero(curve.steps >= begin)
-    places = places[:: -max(1, len(places) // MAX_X_VALUES)][::-1]
-    return curve._replace(
-        steps=curve.steps[places], n=curve.n[places], mean=curve.mean[places], sd=curve.sd[places]
-    )
 
 
 def _compared(report: Report) -> list[str]:
@@ -210,13 +132,13 @@ def _compared(report: Report) -> list[str]:
 
 
 def _of_points(
-    finished: Sequence[RunRecord],
+    source: Source,
     shown: Sequence[str],
     compared: Sequence[str],
     report: Report | None,
     colours: Colours,
 ) -> Iterator[Section]:
-    meanings = meanings_of(finished)
+    meanings = source.meanings
     further = list(_beyond_verdicts(report, meanings, colours)) if report else []
     if report and report.tradeoff and report.tradeoff.is_priced and not report.tornados:
         yield further.pop(0)  # the answer begins with the trade-off
@@ -226,7 +148,7 @@ def _of_points(
         yield "Factors", {f"tornado_{n}": tornado_chart(each) for n, each in enumerate(rest, 2)}
     elif report and report.rankings:
         yield "Ranking", {"ranking": standings(report.rankings[0], colours)}
-    yield "Results", {"intervals": intervals(finished, shown, colours)}
+    yield "Results", {"intervals": intervals(source, shown, colours)}
     yield from further
     if report:
         differences = {}
@@ -259,89 +181,9 @@ def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> It
         yield "Which input matters?", charts
 
 
-def _band_charts(
-    report: Report, meanings: Meanings, colours: Colours
-) -> Iterator[tuple[str, alt.TopLevelMixin]]:
-    for bands in report.bands:
-        meaning = meanings.of(bands.metric)
-        yield f"curve_{bands.metric}", band_curves(bands, meaning, colours)
-        if bands.differences:
-            yield f"difference_{bands.metric}", difference_curves(bands, meaning, colours)
-
-
 def _can_draw(record: RunRecord, metric: str) -> bool:
     value = record.metrics.get(metric)
     return value is not None and abs(value) < MAX_DRAWN
-
-
-def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> list[str]:
-    """Return the labels to plot: the baseline and the points with the smallest p-values."""
-    labels = [point.label for point in points if any(i.n for i in point.intervals.values())]
-    if report is None or len(labels) <= MAX_CURVES:
-        return labels[:MAX_CURVES]
-    ranked = [
-        report.baseline,
-        *(c.point for c in sorted(report.of_outcomes.comparisons, key=by_p_value)),
-    ]
-    chosen = list(dict.fromkeys(ranked))[:MAX_CURVES]
-    return [label for label in labels if label in chosen]
-
-
-def step_curves(
-    curves: Mapping[str, Curve],
-    metric: str,
-    meanings: Meanings,
-    n_points: int,
-    colours: Colours | Line,
-    time: TimeConfig = STEPS,
-    changes: Sequence[int] = (),
-) -> alt.TopLevelMixin | None:
-    """Plot a metric over steps, one curve per point. Return None if there is too little data.
-
-    `curves` may cover only some of the `n_points` points. `changes` are the steps of interventions.
-    """
-    label = metric_label(metric, meanings.of(metric))
-    tables = [
-        pd.DataFrame({"label": x, "step": c.steps, "mean": c.mean, "sd": c.sd, "n": c.n})
-        for x, c in curves.items()
-    ]
-    means = pd.concat(tables, ignore_index=True).astype({"n": int})
-    means = with_intervals(
-        means,
-        label,
-        is_binary=all(curve.are_events for curve in curves.values()),
-        is_never_negative=all(curve.is_never_negative for curve in curves.values()),
-    )
-    is_carried = any(curve.is_carried for curve in curves.values())
-    if means.dropna(subset="mean")["step"].nunique() < 2:
-        return None
-    labels = list(dict.fromkeys(means["label"]))
-    up = label.axis + (" so far" if label.is_count else "")
-    across = alt.X("step:Q", title=time.unit).scale(nice=False, zero=False).axis(grid=False)
-    few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
-    if isinstance(colours, Line):
-        means["value"] = means["label"].map(colours.names)
-        styles = colours.styles
-        few = colours.note
-    else:
-        styles = colours.series("label:N", labels)
-    base = alt.Chart(means.assign(step=time.at(means["step"]))).encode(across, **styles)
-    band = base.mark_area(opacity=min(0.18, 0.6 / len(labels)), stroke=None)
-    band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
-    line = base.mark_line().encode(alt.Y("mean:Q"))
-    notes = span_notes(max(curve.width for curve in curves.values()))
-    if is_carried:
-        notes.append(CARRIED)
-    layers = [band, line]
-    if changes:
-        marked = changes if len(changes) <= MAX_CURVES else [changes[0], changes[-1]]
-        moments = pd.DataFrame({"step": [time.at(step) for step in marked]})
-        rule = alt.Chart(moments).mark_rule(color=GREY, strokeWidth=1, strokeDash=[3, 3])
-        layers.insert(0, rule.encode(across))
-        when = f" to {time.at(changes[-1]):,g}" if len(changes) > 1 else ""
-        notes.append(f"the intervention begins at {time.unit} {time.at(changes[0]):,g}{when}")
-    title = heading(label, means, f"mean with 95 % interval{few}", *notes)
-    return alt.layer(*layers).properties(width=WIDTH, height=HEIGHT, title=title)
 
 
 def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:

@@ -8,24 +8,21 @@ outcome gets a row, with a panel for each value of that factor.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from string import ascii_lowercase
 from typing import Any
 
 import altair as alt
-import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.findings.charts.assembly import layered
-from quorumlab.sim_core.findings.charts.view_parts import (
-    LINEAR,
-    LOG_SCALE,
-    LOGARITHMS,
-    Spec,
-    factor_parts,
-    texts_of,
-)
-from quorumlab.sim_core.findings.charts.views import MAX_DOTS, View, Views
+from quorumlab.sim_core.findings.charts.of_table import Placement
+from quorumlab.sim_core.findings.charts.views import View, Views
+from quorumlab.sim_core.findings.figures.arrangement import arrange
+from quorumlab.sim_core.findings.figures.axes import in_words
+from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
+from quorumlab.sim_core.findings.findings import FigureChart
 from quorumlab.sim_core.metrics.outcomes import Statistic
 from quorumlab.sim_core.text.escaping import printable
 
@@ -48,116 +45,99 @@ SECOND_TITLES = {
 """Additions to the titles, which tell the panels of one metric apart."""
 
 
-def outcomes_chart(views: Views, sweep: Sweep) -> alt.TopLevelMixin:
+def outcomes_chart(views: Views, sweep: Sweep) -> FigureChart:
     """Return a panel for each of the outcomes that a sweep shows."""
-    axes = sweep.axes(*sweep.responses)
     factors = sweep.layout.factors
-    view = views.usual(sweep.lead.metric, axes)
+    view = views.usual(sweep.lead.metric, sweep.axes(*sweep.responses))
+    colors = [] if view.color is None else [view.color]
+    apart = arrange(sweep.layout, view.x, colors).apart
     rows = [
         axis
         for axis in view.panels[:1]
         if len(factors[axis].levels) <= MAX_IN_ROW
-        and any(each.weight(factors[axis].name) for each in sweep.shown)
+        and (axis in apart or any(each.weight(factors[axis].name) for each in sweep.shown))
     ]
     view = view._replace(panels=tuple(rows))
-    panels = sweep.panels if view.kind == "curves" else [[each] for each in sweep.shown]
-    charts = [
-        _panel(views, view, own, ascii_lowercase[place])
-        for place, own in enumerate(panels[:MAX_MAPS])
+    panels = (sweep.panels if view.kind == "curves" else [[each] for each in sweep.shown])[
+        :MAX_MAPS
     ]
+    tables = [_table(views, view, own) for own in panels]
+    charts = [_panel(table, ascii_lowercase[place]) for place, table in enumerate(tables)]
     n_columns = 1 if rows else 2 if len(charts) in (2, 4) else 3
     own: dict[str, Any] = {"fill": "independent"}
-    if view.color is None or any(len(each) > 1 for each in panels):
-        own |= {"color": "independent", "strokeDash": "independent"}
-    used = [factors[k].name for k in (view.x, view.color, *view.panels) if k is not None]
+    found = tables[0].arrangement
+    if not found.colors or any(len(each) > 1 for each in panels):
+        own |= dict.fromkeys(("color", "strokeDash", "shape"), "independent")
     title = {
-        "text": _plain(f"Results by {some(used)}"),
-        "subtitle": [_note(views, view, sweep)],
+        "text": in_words(f"Results by {some([factors[k].name for k in found.shown])}"),
+        "subtitle": list(map(printable, [_note(tables), *tables[0].notes[1:]])),
         "offset": 14,
     }
-    return alt.ConcatChart(
+    chart = alt.ConcatChart(
         concat=charts, columns=n_columns, title=title, spacing=28, resolve={"scale": own}
     )
+    return FigureChart(chart, tables)
 
 
-def _note(views: Views, view: View, sweep: Sweep) -> str:
+def _note(tables: Sequence[FigureTable]) -> str:
     """Return what the marks of all panels mean."""
-    used = (view.x, view.color, *view.panels)
-    others = [sweep.layout.factors[k].name for k in views.averaged_with(view.x) if k not in used]
-    parts = [views.parts_of(response.metric) for response in sweep.shown]
-    note = f"means over {some(others)}" if others else "means"
-    if view.kind == "curves":
-        if not others and any(x is not None for each in parts for x in each["columns"]["low"]):
-            note += (
-                "; bands: 95 % intervals"
-                if sweep.layout.factors[view.x].is_number
-                else "; lines: 95 % intervals"
-            )
-        alone = (own[0].metric for own in sweep.panels if len(own) == 1)
-        if any(any(views.parts_of(metric)["columns"]["runs"]) for metric in alone):
-            note += "; small dots: runs"
-    sizes = max((each["size"] for each in parts), key=len)
-    return printable(f"{note}; {sizes}")
+    first = tables[0]
+    found = first.arrangement
+    note = f"means over {found.names(found.averaged)}" if first.rows["is_pooled"].any() else "means"
+    if first.kind == "scatter":
+        note = "dots: points; line: mean"
+    if any(table.shows_intervals for table in tables):
+        assert found.x is not None
+        marks = "bands" if found.layout.factors[found.x].is_number else "lines"
+        note += f"; {marks}: 95 % intervals"
+    if any("single_runs" in table.rows for table in tables):
+        note += "; small dots: runs"
+    return f"{note}; {max((table.on_runs for table in tables), key=len)}"
 
 
-def _panel(views: Views, view: View, responses: Sequence[Response], letter: str) -> Any:
-    """Return the chart of one panel."""
+def _table(views: Views, view: View, responses: Sequence[Response]) -> FigureTable:
+    """Return the table of one panel, with the words for that panel."""
     first = responses[0]
-    table = views.table(first.metric, MAX_DOTS)
-    changes = Spec()
-    if len(responses) > 1:
-        table, changes = _of_entries(views, view, responses)
-    if first.column.is_last_step and not first.column.is_derived:
-        unit = first.column.meaning.unit
-        parts = views.parts_of(first.metric)
-        changes["axis"] = f"value at the last step ({unit})" if unit else "value at the last step"
-        if changes.get("scale", parts["scale"]) == LOGARITHMS:
-            changes["axis"] += LOG_SCALE
-    if (
-        not any(each.has_finding for each in responses)
-        and views.parts_of(first.metric)["scale"] == LINEAR
-    ):
-        # a tight axis would make noise look large
-        changes |= {"scale": LINEAR | {"zero": True}, "ticks": {}}
-    x = views.layout.factors[view.x]
-    if not x.is_number and sum(map(len, texts_of(x))) > MAX_LEVEL_LABELS:
-        across = factor_parts(x, view.x, is_grid=True)["x"]
-        slanted = across | {"axis": across["axis"] | {"labelAngle": -40}}
-        changes |= {"x": slanted, "across": slanted}
-    spec = views.specification(view._replace(metric=first.metric), changes)
-    name = spec["title"]["text"]
-    if name.endswith(".mean"):
-        name = f"mean {name.removesuffix('.mean')}"
+    entries = []
     if len(responses) > 1 and first.family is not None:
-        name = _plain(first.family[0])
+        entries = [
+            Entry(each.metric, each.column.outcome.metric.removeprefix(f"{first.family[0]}."))
+            for each in responses
+            if each.column.outcome
+        ]
+    table = views.table(view._replace(metric=first.metric), entries)
+    title = table.title
+    axis = table.y_axis
+    if title.endswith(".mean"):
+        title = f"mean {title.removesuffix('.mean')}"
+    if entries and first.family is not None:
+        dictionary, detail, unit = first.family
+        title = in_words(dictionary)
+        axis = replace(axis, name=_with_unit(detail or title, unit))
     if first.column.outcome and view.kind == "curves":
-        name += SECOND_TITLES.get(first.column.outcome.statistic, "")
-    spec["title"] = {"text": f"({letter}) {name}", "fontSize": 13, "offset": 6, "limit": 300}
-    if view.kind == "curves" and (note := views.parts_of(first.metric)["notes"]["panel"]):
-        spec["title"] |= {"subtitle": note, "subtitleFontSize": 11} if len(responses) == 1 else {}
-    width, height = SMALL_SIZE if view.panels else SIZE
+        title += SECOND_TITLES.get(first.column.outcome.statistic, "")
+    if first.column.is_last_step and not first.column.is_derived:
+        axis = replace(axis, name=_with_unit("value at the last step", first.column.meaning.unit))
+    if axis.scale == "linear" and not any(each.has_finding for each in responses):
+        axis = replace(axis, has_zero=True)  # a tight axis would make noise look large
+    return replace(table, title=title, y_axis=axis)
+
+
+def _with_unit(words: str, unit: str) -> str:
+    return f"{words} ({unit})" if unit else words
+
+
+def _panel(table: FigureTable, letter: str) -> Any:
+    """Return the chart of one panel."""
+    placed = Placement(table, room=MAX_LEVEL_LABELS)
+    spec = placed.specification()
+    text = f"({letter}) {printable(table.title)}"
+    spec["title"] = {"text": text, "fontSize": 13, "offset": 6, "limit": 300}
+    if table.on_intervals:
+        spec["title"] |= {"subtitle": table.on_intervals, "subtitleFontSize": 11}
+    width, height = SMALL_SIZE if table.arrangement.panels else SIZE
     size = {"width": width, "height": height}
     if "facet" in spec:
         spec |= {"spec": layered(spec["spec"] | size), "columns": MAX_IN_ROW}
-        return alt.FacetChart(table, **spec)
-    return layered(spec | size | {"data": table})
-
-
-def _of_entries(
-    views: Views, view: View, responses: Sequence[Response]
-) -> tuple[pd.DataFrame, Spec]:
-    """Return the data of a dictionary's entries, and the parts that tell them apart."""
-    assert responses[0].family is not None
-    dictionary, detail, unit = responses[0].family
-    names = {
-        each.metric: each.column.outcome.metric.removeprefix(f"{dictionary}.")
-        for each in responses
-        if each.column.outcome
-    }
-    table, changes = views.with_entries(view, names)
-    axis = detail or _plain(dictionary)
-    return table, changes | {"axis": f"{axis} ({unit})" if unit else axis}
-
-
-def _plain(name: str) -> str:
-    return printable(name).replace("_", " ")
+        return alt.FacetChart(placed.data, **spec)
+    return layered(spec | size | {"data": placed.data})

@@ -13,20 +13,12 @@ from quorumlab.sim_core.analysis.comparison.comparison import Comparison, most_s
 from quorumlab.sim_core.analysis.comparison.explanations import ranking_rows, short_verdict
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
-from quorumlab.sim_core.analysis.events import are_events
-from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.findings.charts.theme import (
-    GREY,
-    INK,
-    PAPER,
-    Colours,
-    drawable,
-    full_title,
-    mean_table,
-    metric_label,
-)
+from quorumlab.sim_core.findings.charts.theme import GREY, INK, PAPER, Colours
+from quorumlab.sim_core.findings.figures.axes import drawable, full_title, metric_label
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.values import values_of
 from quorumlab.sim_core.metrics.meanings import Direction
 
 MAX_POINTS = 40
@@ -54,13 +46,6 @@ VERDICTS = {
 """The shape of each verdict's marker, and whether it is filled. Its colour is that of its point."""
 
 
-def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
-    """Return the columns `label` and `value`, with a row per run, or per measurement that runs share."""
-    runs = per_measurement(runs, metric)
-    values = pd.Series([run.metrics.get(metric) for run in runs])
-    return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
-
-
 def evenly(labels: Sequence[str], n: int) -> list[str]:
     """Return at most `n` labels at even distances, with the first and the last."""
     return [labels[round(k)] for k in np.linspace(0, len(labels) - 1, min(n, len(labels)))]
@@ -70,10 +55,9 @@ def _most_points(colours: Colours) -> int:
     return MAX_OF_SWEEP if colours.are_alike else MAX_POINTS
 
 
-def intervals(
-    runs: Sequence[RunRecord], metrics: Sequence[str], colours: Colours
-) -> alt.TopLevelMixin:
+def intervals(source: Source, metrics: Sequence[str], colours: Colours) -> alt.TopLevelMixin:
     """Return mean, interval and single values of each point's runs, a panel for each metric."""
+    runs: Sequence[RunRecord] = source.finished
     every = list(dict.fromkeys(run.label for run in runs))
     labels = every
     meanings = meanings_of(runs)
@@ -89,15 +73,7 @@ def intervals(
     for metric, title in zip(metrics, titles, strict=True):
         values = values_of(runs, metric)
         dots = values.groupby("label").head(MAX_DOTS)
-        means = mean_table(values, meanings.of(metric), ["label"])
-        if has_draws and not are_events(values["value"]):
-            ends = (
-                values.groupby("label")["value"]
-                .quantile(np.array([0.025, 0.975]))
-                .unstack()
-                .loc[means["label"]]
-            )
-            means["low"], means["high"] = ends.to_numpy().T
+        means = _means(source, metric, labels, is_never_negative=values["value"].min() >= 0)
         both = pd.concat([means, dots])
         parts.append(both.assign(title=title if titles.count(title) == 1 else metric))
     table = pd.concat(parts).dropna(subset=["mean", "value"], how="all")
@@ -127,6 +103,26 @@ def intervals(
         )
     )
     return chart
+
+
+def _means(
+    source: Source, metric: str, labels: Sequence[str], *, is_never_negative: bool
+) -> pd.DataFrame:
+    """Return the mean of some points, with the range of their draws or else its interval."""
+    means = source.means(metric)
+    rows = []
+    for label in labels:
+        found = means[label]
+        has_range = found.range_low is not None
+        ends = (found.range_low, found.range_high) if has_range else (found.ci_low, found.ci_high)
+        rows.append((found.mean, *ends))
+    mean, low, high = drawable(np.array(rows, dtype=float)).T
+    if is_never_negative:
+        low = low.clip(min=0)
+    if source.meanings.of(metric).is_share:
+        high = high.clip(max=1)
+    sizes = [means[label].n for label in labels]
+    return pd.DataFrame({"label": labels, "mean": mean, "low": low, "high": high, "n": sizes})
 
 
 def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevelMixin | None:

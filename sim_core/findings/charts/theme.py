@@ -1,35 +1,42 @@
-"""What all charts share: the theme, the labels of metrics, tables of means, and rendering."""
+"""What all charts share: the theme, colours and line styles, and rendering."""
 
 from __future__ import annotations
 
+import colorsys
 import json
+import math
 import re
 import zlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from html import escape
 from pathlib import Path
 from typing import Any
 
 import altair as alt
-import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.events import are_events, share_interval
-from quorumlab.sim_core.analysis.intervals import CONFIDENCE
 from quorumlab.sim_core.findings.charts.drawing import as_pdf, as_png, as_svg
 from quorumlab.sim_core.findings.charts.metadata import (
     pdf_with_title,
     png_with_title,
     svg_with_title,
 )
-from quorumlab.sim_core.metrics.meanings import Meanings, Metric
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.sim_core.text.escaping import for_json, printable
+from quorumlab.sim_core.text.escaping import for_json
 
 PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
 """Colours that colour-blind readers can tell apart (Okabe and Ito 2008), without the yellow."""
 BLUE, VERMILLION, GREEN, PURPLE, ORANGE, SKY, BLACK = PALETTE
+TABLEAU = (
+    "#4c78a8", "#f58518", "#54a24b", "#e45756", "#b279a2", "#9d755d", "#439894", "#b79a20", "#d67195", "#79706e",
+    "#9ecae9", "#ffbf79", "#88d27a", "#ff9d98", "#d6a5c9", "#d8b5a5", "#83bcb6", "#f2cf5b", "#fcbfd2", "#bab0ac",
+)  # fmt: skip
+"""Vega's scheme `tableau20`, with its strong colours first."""
+GOLDEN_ANGLE = 0.381966
+"""As a share of the circle. Hues at this distance never repeat."""
+SHAPES = ("circle", "square", "triangle-up", "diamond", "cross", "triangle-down", "triangle-left", "triangle-right")  # fmt: skip
 DASHES = ([1, 0], [7, 4], [1, 4], [9, 4, 1, 4])
 """Line styles, so that curves differ in print and where one hides another."""
 INK = "#1f2328"
@@ -41,8 +48,6 @@ DARK = {
     BLUE: "#4aa3df", BLACK: "#e6edf3", "#482475": "#9a72d0", "#453781": "#8573cf", "#3e4989": "#6f7dd0",
 }  # fmt: skip
 """Replacement colours for dark pages."""
-MAX_DRAWN = 1e150
-"""The squares of larger values overflow."""
 CONTROL = "(\\\\\\\\)|\\\\(?:u00..|[bfnrt])|[\ufffe\uffff]"
 """Matches JSON-escaped control characters, which crash vl-convert. Group 1 is a backslash to keep."""
 TRANSFORMER = "quorumlab"
@@ -76,6 +81,38 @@ CONFIG: dict[str, Any] = {
 }  # fmt: skip
 
 
+def palette(n: int) -> list[str]:
+    """Return `n` different colours. Vega would repeat a shorter list, so that two values look alike."""
+    if n <= len(PALETTE):
+        return list(PALETTE[:n])
+    hues = (
+        colorsys.hls_to_rgb(k * GOLDEN_ANGLE % 1, (0.3, 0.45, 0.6)[k % 3], 0.8)
+        for k in range(n - len(TABLEAU))
+    )
+    return [*TABLEAU[:n], *(f"#{bytes(round(255 * c) for c in hue).hex()}" for hue in hues)]
+
+
+def cycled_dashes(n: int) -> list[list[int]]:
+    """Return line styles for `n` curves that differ in their colour too."""
+    return [DASHES[place % len(DASHES)] for place in range(n)]
+
+
+def dashes(n: int) -> list[list[int]]:
+    """Return `n` different line styles. Those after the usual ones are a dash with ever more dots."""
+    return [*DASHES[:n], *([9, 4, *[1, 4] * (k + 2)] for k in range(n - len(DASHES)))]
+
+
+def shapes(n: int) -> list[str]:
+    """Return `n` different shapes of dots. Those after Vega's own are stars with ever more points."""
+    return [*SHAPES[:n], *(_star(k + 3) for k in range(n - len(SHAPES)))]
+
+
+def _star(n_points: int) -> str:
+    corners = ((math.pi * k / n_points, 0.4 if k % 2 else 1.2) for k in range(2 * n_points))
+    places = (f"{r * math.sin(angle):.2f},{-r * math.cos(angle):.2f}" for angle, r in corners)
+    return f"M{'L'.join(places)}Z"
+
+
 class Colours:
     """Gives each point the same colour and line style in every chart."""
 
@@ -84,95 +121,41 @@ class Colours:
         self.are_alike = are_alike
         self._places = {label: place for place, label in enumerate(dict.fromkeys(labels))}
 
+    @cached_property
+    def _palette(self) -> list[str]:
+        return palette(len(self._places))
+
     def __getitem__(self, label: str) -> str:
-        return BLUE if self.are_alike else PALETTE[self._places[label] % len(PALETTE)]
+        return BLUE if self.are_alike else self._palette[self._places[label]]
 
     def series(self, shorthand: str, labels: Sequence[str]) -> dict[str, Any]:
         """Return encodings for curves of some of the points."""
-        return series(shorthand, labels, places=[self._places[label] for label in labels])
+        return _styles(shorthand, labels, None, *self.styles(labels))
+
+    def styles(self, labels: Sequence[str]) -> tuple[list[str], list[list[int]]]:
+        """Return the colours and the line styles of some of the points as curves."""
+        places = [self._places[label] for label in labels]
+        return [self._palette[k] for k in places], [DASHES[k % len(DASHES)] for k in places]
 
 
-def series(
-    shorthand: str, names: Sequence[str], title: str | None = None, places: Sequence[int] = ()
-) -> dict[str, Any]:
+def series(shorthand: str, names: Sequence[str], title: str | None = None) -> dict[str, Any]:
     """Return encodings that give each name its colour and line style, with one legend."""
+    return _styles(shorthand, names, title, palette(len(names)), cycled_dashes(len(names)))
+
+
+def _styles(
+    shorthand: str,
+    names: Sequence[str],
+    title: str | None,
+    colours: Sequence[str],
+    lines: Sequence[list[int]],
+) -> dict[str, Any]:
     columns = max(1, 60 // (max(map(len, names)) + 5))
     legend = alt.Legend(title=title, columns=columns) if len(names) > 1 else None
-    places = places or range(len(names))
-    colours = [PALETTE[place % len(PALETTE)] for place in places]
-    dashes = [DASHES[place % len(DASHES)] for place in places]
     return {
         "color": alt.Color(shorthand, legend=legend).scale(domain=names, range=colours),
-        "strokeDash": alt.StrokeDash(shorthand, legend=legend).scale(domain=names, range=dashes),
+        "strokeDash": alt.StrokeDash(shorthand, legend=legend).scale(domain=names, range=lines),
     }
-
-
-def metric_label(metric: str, meaning: Metric) -> Metric:
-    """Return a metric with its chart `title` and `axis` label filled in.
-
-    >>> metric_label("mean_wait", Metric(unit="min")).axis
-    'mean wait (min)'
-    """
-    name = printable(metric).replace("_", " ")
-    axis = f"{name} ({meaning.unit})" if meaning.unit else name
-    return meaning._replace(title=meaning.title or name, axis=meaning.axis or axis)
-
-
-def full_title(metric: str, meanings: Meanings) -> str:
-    """Return a title that needs no axis beside it, such as `stock: mean of the last 100 steps`."""
-    label = metric_label(metric, meanings.of(metric))
-    outcome = meanings.outcome(metric)
-    return f"{label.title}: {label.axis}" if outcome and outcome.detail else label.axis
-
-
-def drawable(values: pd.Series[Any]) -> pd.Series[float]:
-    """Return values with NaN for those that no axis can show."""
-    numbers = values.astype("float64")
-    return numbers.where(numbers.abs() < MAX_DRAWN)
-
-
-def mean_table(values: pd.DataFrame, metric: Metric, by: Sequence[str]) -> pd.DataFrame:
-    """Return mean, 95 % interval (`low`, `high`) and number `n` of column `value` in each group.
-
-    Intervals are clipped to the metric's range. They are NaN for fewer than two values.
-
-    >>> mean_table(pd.DataFrame({"label": "a", "value": [0.5, 0.7]}), Metric(is_share=True), ["label"]).round(2).values.tolist()
-    [['a', 0.6, 0.0, 1.0, 2]]
-    """
-    numbers = drawable(values["value"])
-    groups = numbers.groupby([values[name] for name in by], sort=False)
-    table = groups.agg(mean="mean", sd="std", n="count").reset_index()
-    is_binary = are_events(numbers) and (metric.is_share or numbers.nunique() > 1)
-    return with_intervals(
-        table, metric, is_binary=is_binary, is_never_negative=values["value"].min() >= 0
-    )
-
-
-def with_intervals(
-    means: pd.DataFrame, metric: Metric, *, is_binary: bool, is_never_negative: bool
-) -> pd.DataFrame:
-    """Return a table of `mean`, `sd` and `n` with `low` and `high` in place of `sd`."""
-    from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
-
-    mean = means["mean"]
-    n = means["n"]
-    table = means.drop(columns=["sd", "n"])
-    if is_binary and not metric.is_count:
-        counts = zip(mean * n, n, strict=True)
-        ends = [share_interval(round(k), m) if m > 1 else (np.nan, np.nan) for k, m in counts]
-        lows, highs = np.reshape(ends, (-1, 2)).T
-        return table.assign(low=lows, high=highs, n=n)
-    half = stdtrit(n.clip(lower=2) - 1, (1 + CONFIDENCE) / 2) * means["sd"] / np.sqrt(n)
-    low = (mean - half).clip(lower=0 if metric.is_share or is_never_negative else None)
-    high = (mean + half).clip(upper=1 if metric.is_share else None)
-    return table.assign(low=low, high=high, n=n)
-
-
-def heading(metric: Metric, means: pd.DataFrame, note: str, *more: str) -> alt.Title:
-    """Return a chart title with the metric, a note and the sample size, and `more` lines."""
-    low, high = means.loc[means["n"] > 0, "n"].agg(["min", "max"])
-    size = f"n = {low}" if low == high else f"n = {low} to {high}"
-    return alt.Title(metric.title, subtitle=[f"{note}; {size}", *more])
 
 
 @dataclass(frozen=True)

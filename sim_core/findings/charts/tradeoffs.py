@@ -6,7 +6,8 @@ import altair as alt
 import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
-from quorumlab.sim_core.findings.charts.theme import GREY, PAPER, Colours, metric_label
+from quorumlab.sim_core.findings.charts.theme import GREY, PAPER, Colours
+from quorumlab.sim_core.findings.figures.axes import metric_label
 from quorumlab.sim_core.metrics.meanings import Meanings
 
 MAX_NAMED = 12

@@ -1,4 +1,4 @@
-"""Charts of spread: bands of curves, the inputs that matter, and tornados."""
+"""Charts of spread: differences between curves, the inputs that matter, and tornados."""
 
 from __future__ import annotations
 
@@ -13,41 +13,13 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.tornado import Tornado
 from quorumlab.sim_core.analysis.spans import span_notes
 from quorumlab.sim_core.analysis.uncertainty.inputs import Influence, Information
-from quorumlab.sim_core.findings.charts.theme import BLUE, INK, ORANGE, Colours, metric_label
+from quorumlab.sim_core.findings.charts.theme import BLUE, INK, ORANGE, Colours
+from quorumlab.sim_core.findings.figures.axes import metric_label
 from quorumlab.sim_core.metrics.meanings import Metric
 
 ROW = 24
 MAX_ROWS = 12
 MAX_PANELS = 4
-
-
-def band_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.TopLevelMixin:
-    """Return the median and the 50 % and 95 % bands of the runs, in a panel for each point."""
-    label = metric_label(bands.metric, meaning)
-    columns = ("lowest", "low", "median", "high", "highest")
-    parts = [
-        pd.DataFrame(dict(zip(columns, values, strict=True))).assign(
-            time=bands.time.at(bands.steps), label=x, colour=colours[x]
-        )
-        for x, values in bands.percentiles.items()
-    ]
-    across = alt.X("time:Q", title=bands.time.unit).scale(nice=False, zero=False).axis(grid=False)
-    base = alt.Chart().encode(across, alt.Color("colour:N", scale=None))
-    up = label.axis + (" so far" if label.is_count else "")
-    layers = [
-        base.mark_area(opacity=0.18).encode(
-            alt.Y("lowest:Q", title=up).scale(zero=False), alt.Y2("highest")
-        ),
-        base.mark_area(opacity=0.3).encode(alt.Y("low:Q"), alt.Y2("high")),
-        base.mark_line().encode(alt.Y("median:Q")),
-    ]
-    panel = alt.layer(*layers, data=pd.concat(parts))
-    panel = panel.properties(width=400 if len(parts) == 1 else 220, height=180)
-    notes = ["median, and the central 50 % and 95 % of the runs", *span_notes(bands.grid.width)]
-    title = alt.Title(label.title, subtitle=notes)
-    facet = alt.Facet("label:N", sort=list(bands.percentiles))
-    chart: alt.FacetChart = panel.facet(facet, columns=MAX_PANELS).properties(title=title)
-    return chart
 
 
 def difference_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.TopLevelMixin:

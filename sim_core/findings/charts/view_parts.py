@@ -1,113 +1,136 @@
-"""The parts of the Vega-Lite charts of a metric over factors. A text such as `$x` stands for another part.
+"""The parts of the Vega-Lite charts of a figure's table: templates, and the encodings of factors and axes.
 
-Fields have fixed names, and users' texts are only ever data or titles. For the factor k, `f{k}` is
-its value, `t{k}` that as text, `p{k}` the title of its panel, `c{k}` its place among the values, and
-`b{k}` the middle of its bin. For scattered points, `e{k}` is the metric's mean in that bin, without
-the effects of other factors. `g{k}` numbers the groups of points that a curve over that factor may
-average (`lines.balanced_groups`).
+In a template, a string such as `$x` stands for another part. The templates are data, so that the report's
+explorer can fill them in a browser. They place rows, and aggregate nothing.
+
+Fields have fixed names, and users' strings are only ever data or titles. For the factor k, `f{k}` is its
+value, `t{k}` that value as a string, and `c{k}` its index among the values. `p{k}` is the heading of its
+panel, after two digits that order the panels. Vega-Lite's own `sort` cannot order them: in a grid with an
+empty panel, it moves the panels and leaves their headings.
 """
 
 from __future__ import annotations
 
 import json
 import math
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
-from quorumlab.sim_core.findings.charts.theme import BLUE, DASHES, GRID, INK, PALETTE, VERMILLION
+from quorumlab.sim_core.findings.charts.theme import (
+    BLUE,
+    DASHES,
+    GREY,
+    GRID,
+    INK,
+    VERMILLION,
+    cycled_dashes,
+    palette,
+)
+from quorumlab.sim_core.findings.figures.arrangement import MAX_PANELS
+from quorumlab.sim_core.findings.figures.axes import Axis, factor_axis, has_axis, in_words
+from quorumlab.sim_core.findings.figures.roles import POINT
 from quorumlab.sim_core.text.escaping import printable
 
 Spec = dict[str, Any]
 MAX_TICKS = 25
 MAX_IN_KEY = 12
 MAX_LABELLED = 14
-MAX_PANELS = 12
-LOGARITHMIC = 30.0
-"""An axis can be logarithmic if its values span at least this ratio."""
+MAX_LEVEL_LABELS = 40
+"""Characters that fit side by side below a chart. Longer labels are slanted."""
 SHADES = {"name": "viridis", "extent": [0.1, 0.88]}
 STEPS = ["#482475", "#453781", "#3e4989", "#365c8d", "#2e6d8e", "#287d8e", "#228c8d", "#1e9c89", "#25ab82", "#3dbc74", "#60ca60", "#9bd93c"]  # fmt: skip
 """The same shades for single values. Vega's own choice leaves out both ends."""
 GRADIENT = {"orient": "right", "gradientLength": 140, "tickCount": 4}
-LEGEND = {"orient": "right", "symbolLimit": MAX_TICKS, "symbolOpacity": 1}
+LEGEND = {"orient": "right", "symbolLimit": 0, "symbolOpacity": 1}
 """Without our theme, as in Python, the symbols would be as pale as the bands."""
+JOINED = "joined"
+"""The field of a colour that stands for several factors."""
+ENTRY = "entry"
+"""The field that tells several values of `y` apart."""
+CURVE = "curve"
+"""The field that numbers the curves of a panel."""
 NO_COLOUR = {"color": {"value": BLUE}, "dash": {"value": DASHES[0]}, "offset": {}, "is_small": True}
-LOG_SCALE = ", log scale"
-LINEAR, LOGARITHMS = (
-    {"type": kind, "zero": False, "nice": False, "padding": 12} for kind in ("linear", "log")
-)
+BESIDE = {"padding": 0.7}
+"""Keeps the dots of one value of `x` closer to each other than to those of the next."""
+ONE_SHAPE = {"value": "circle"}
 
 
 def _up(field: str) -> Spec:
     return {"field": field, "type": "quantitative", "title": "$axis", "scale": "$scale", "axis": "$ticks"}  # fmt: skip
 
 
-def _layer(mark: Spec, *transform: Spec, **encoding: Any) -> Spec:
+def layer(mark: Spec, *transform: Spec, **encoding: Any) -> Spec:
+    """Return a layer of a chart."""
     return {"mark": mark, "transform": list(transform), "encoding": encoding}
 
 
-_MEANS = {
-    "aggregate": [
-        *({"op": "mean", "field": name, "as": name} for name in ("mean", "low", "high")),
-        *({"op": "sum", "field": name, "as": name} for name in ("n", "lost")),
-        {"op": "count", "as": "cells"},
-        {"op": "valid", "field": "mean", "as": "known"},
-    ],
-    "groupby": "$keys",
-}
-_BALANCED = {"calculate": "datum.known == datum.cells ? datum.mean : null", "as": "mean"}
-"""A mean that lacks one of its points is not drawn, since it would differ for that reason alone."""
 _ALONG = {"x": "$x", "color": "$color"}
 _BESIDE = _ALONG | {"xOffset": "$offset"}
 _CELL = {"x": "$across", "y": "$down"}
-_ON_LINES = {"filter": "$is_on_line"}
-_GROUP = {"field": "$group", "type": "nominal"}
+_CURVE = {"field": CURVE, "type": "nominal"}
+_NEUTRAL = {"color": {"value": GREY}}
+IS_NEUTRAL = {"filter": "datum.is_neutral"}
+IS_COLOURED = {"filter": "!datum.is_neutral"}
 _MEASURED = {"filter": "!datum.is_theory"}
 _LOST = {"filter": "datum.lost > 0"}
+_NEIGHBOURS = {"window": [{"op": op, "field": "low", "as": op} for op in ("lag", "lead")], "groupby": [CURVE]}  # fmt: skip
+_HAS_NO_BAND = {"filter": "!isValid(datum.lag) && !isValid(datum.lead)"}
+"""A band needs two intervals side by side, so a single one is drawn as a line."""
+_RUNS = {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}  # fmt: skip
 _CROSS = {"type": "text", "text": "×", "color": VERMILLION, "fontSize": 16, "fontWeight": "bold"}
 _AT_FOOT = _CROSS | {"y": "height", "dy": -4, "color": INK}
 _ENDS = [{"op": op, "field": "mean", "as": op} for op in ("min", "max")]
-_ON_LIGHT = {"test": "datum.mean > 0.45 * datum.min + 0.55 * datum.max", "value": "black"}
+_ON_LIGHT = {"test": "$is_light", "value": "black"}
+_DOT = {"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}
+LOST_AT_FOOT = layer(_AT_FOOT, _LOST, x="$x", tooltip="$tooltip")
 TEMPLATES: dict[str, Spec] = {
     "curves": {
-        "transform": [_ON_LINES],
+        "transform": [],
         "layer": [
-            _layer({"type": "area", "opacity": 0.15}, _MEANS, {"filter": "datum.cells == 1"}, **_ALONG, y=_up("low"), y2={"field": "high"}, detail=_GROUP),
-            _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "((datum.k + 2) % 5 - 2) * 2.5"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
-            _layer({"type": "line", "opacity": "$mean_opacity"}, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_GROUP),
-            _layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEASURED, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
-            _layer(_AT_FOOT, _MEANS, _BALANCED, _LOST, x="$x", tooltip="$tooltip"),
+            layer({"type": "area", "opacity": 0.15}, _MEASURED, **_ALONG, y=_up("low"), y2={"field": "high"}, detail=_CURVE),
+            layer({"type": "rule", "opacity": 0.4}, _NEIGHBOURS, _HAS_NO_BAND, **_ALONG, y=_up("low"), y2={"field": "high"}),
+            layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "((datum.k + 2) % 5 - 2) * 2.5"}}, *_RUNS, **_ALONG, y=_up("run")),
+            layer({"type": "line", "opacity": "$mean_opacity"}, IS_COLOURED, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_CURVE),
+            layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEASURED, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
+            LOST_AT_FOOT,
         ],
     },
-    # Texts have no order, so no line joins them.
+    # Strings have no order, so no line joins them.
     "dots": {
-        "transform": [_ON_LINES],
+        "transform": [],
         "layer": [
-            _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5) * 2.5 + 9"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
-            _layer({"type": "rule"}, _MEANS, {"filter": "datum.cells == 1"}, **_BESIDE, y=_up("low"), y2={"field": "high"}),
-            _layer({"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}, _MEANS, _BALANCED, **_BESIDE, y=_up("mean"), tooltip="$tooltip"),
-            _layer(_AT_FOOT, _MEANS, _BALANCED, _LOST, x="$x", tooltip="$tooltip"),
+            layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5) * 2.5 + 9"}}, *_RUNS, **_ALONG, y=_up("run")),
+            layer({"type": "rule"}, **_BESIDE, y=_up("low"), y2={"field": "high"}),
+            layer(_DOT, IS_COLOURED, **_BESIDE, y=_up("mean"), shape="$shape", tooltip="$tooltip"),
+            LOST_AT_FOOT,
         ],
     },
     "map": {
-        "transform": [_MEANS, _BALANCED, {"joinaggregate": _ENDS}],
+        "transform": [{"joinaggregate": _ENDS}],
         "layer": [
-            _layer({"type": "rect", "color": GRID}, _LOST, **_CELL, tooltip="$tooltip"),
-            _layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "mean", "type": "quantitative", "title": None, "scale": "$shades", "legend": GRADIENT}),
-            _layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
-            _layer(_CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, _LOST, **_CELL, tooltip="$tooltip"),
+            layer({"type": "rect", "color": GRID}, _LOST, **_CELL, tooltip="$tooltip"),
+            layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "mean", "type": "quantitative", "title": "$key_title", "scale": "$shades", "legend": "$key"}),
+            layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
+            layer(_CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, _LOST, **_CELL, tooltip="$tooltip"),
         ],
     },
     "scatter": {
         "transform": [],
         "layer": [
-            _layer({"type": "point", "size": 9, "strokeWidth": 3, "opacity": 0.65}, {"filter": "datum.is_drawn"}, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
-            _layer({"type": "line", "color": INK}, x="$bin", y=_up("$effect") | {"aggregate": "mean"}),
-            _layer(_AT_FOOT, _LOST, x="$x", tooltip="$tooltip"),
+            layer({"type": "point", "size": 9, "strokeWidth": 3, "opacity": 0.65}, {"filter": "datum.is_drawn"}, **_ALONG, y=_up("mean"), shape="$shape", tooltip="$tooltip"),
+            layer({"type": "line", "color": INK}, {"filter": "datum.is_trend"}, x="$bin", y=_up("trend"), strokeDash="$trend_dash"),
+            LOST_AT_FOOT,
         ],
     },
 }  # fmt: skip
+NEUTRAL_LAYERS = {
+    "curves": layer({"type": "line"}, IS_NEUTRAL, x="$x", y=_up("mean"), strokeDash="$dash", detail=_CURVE, **_NEUTRAL),
+    "dots": layer(_DOT, IS_NEUTRAL, x="$x", xOffset="$offset", y=_up("mean"), shape="$shape", tooltip="$tooltip", **_NEUTRAL),
+}  # fmt: skip
+"""The further layer for a theory that holds for all colours."""
 SIZES = [(440, 260), (230, 170), (200, 130)]
 """Width and height of a panel, by the number of factors that make panels."""
 
@@ -117,113 +140,147 @@ def in_tooltip(field: str, title: str, **more: str) -> Spec:
     return {"field": field, "type": "nominal", "title": printable(title).replace("\\", "⧵"), **more}
 
 
+def number_in_tooltip(field: str, title: str) -> Spec:
+    """Return the line of a tooltip that has a number."""
+    return in_tooltip(field, title, type="quantitative", format=",.6~g")
+
+
 def texts_of(factor: Factor) -> list[str]:
     """Return the values of a factor as a chart shows them."""
     return [printable(factor.text(level)) for level in factor.levels]
 
 
-def title_of(factor: Factor) -> str:
-    """Return the name of a factor for an axis or a key, written like those of metrics."""
-    return printable(factor.name).replace("_", " ")
+def columns_of(factor: Factor, k: int) -> dict[str, list[Any]]:
+    """Return the fields of the factor k, with a value for each of its levels."""
+    texts = texts_of(factor)
+    name = "" if factor.name == POINT else f"{in_words(factor.name)} "
+    columns: dict[str, list[Any]] = {
+        f"f{k}": [*map(float, factor.levels)] if has_axis(factor) else texts,
+        f"t{k}": texts,
+        f"c{k}": list(range(len(texts))),
+    }
+    if len(texts) <= MAX_PANELS:
+        columns[f"p{k}"] = [f"{code:02}{name}{text}" for code, text in enumerate(texts)]
+    return columns
 
 
-def has_axis(factor: Factor) -> bool:
-    """Return whether a factor's values can stand at their true distances. Infinity cannot."""
-    return factor.is_number and all(map(math.isfinite, factor.levels))
+def scale_of(axis: Axis) -> Spec:
+    """Return the scale of an axis, without its range."""
+    if axis.scale == "symlog":
+        return {"type": "symlog", "constant": axis.linear_up_to}
+    return {"type": axis.scale}
 
 
-def colours_of(factor: Factor, texts: list[str], field: str) -> Spec:
-    """Return colour and line style for some values of a factor, with their key. Numbers get shades."""
-    key = {"field": field, "type": "ordinal", "title": title_of(factor)}
-    key_at_side = {**key, "legend": LEGEND}
-    offset = {"field": field, "type": "ordinal", "scale": {"domain": texts}}
-    if factor.is_number:
-        shades = [STEPS[round(k)] for k in np.linspace(0, len(STEPS) - 1, len(texts))]
-        return NO_COLOUR | {
-            "color": key_at_side | {"scale": {"domain": texts, "range": shades}},
-            "offset": offset,
-        }
+def ticks_of(axis: Axis) -> Spec:
+    """Return the ticks of an axis or a key. Without the expression, Vega blanks some on a log scale."""
+    if not axis.ticks:
+        return {}
+    labels = "format(datum.value, ',~g')"
+    return {"values": list(axis.ticks), "labelExpr": labels, "tickCount": 100}
+
+
+def number_encoding(field: str, axis: Axis, padding: int = 12) -> Spec:
+    """Return the encoding of a field on an axis of numbers."""
+    scale = scale_of(axis) | {"zero": axis.has_zero, "nice": False, "padding": padding}
+    title = printable(axis.title)
+    return {"field": field, "type": "quantitative", "title": title, "scale": scale, "axis": ticks_of(axis)}  # fmt: skip
+
+
+def axis_parts(axis: Axis) -> Spec:
+    """Return the parts for the axis of the values, or for the shades of a heat map."""
+    encoding = number_encoding("mean", axis)
+    mean, least, most = (_position(f"datum.{name}", axis) for name in ("mean", "min", "max"))
     return {
-        "offset": offset,
-        "color": key_at_side | {"scale": {"domain": texts, "range": list(PALETTE)}},
-        "dash": key_at_side | {"scale": {"domain": texts, "range": list(DASHES)}},
+        "axis": encoding["title"],
+        "scale": encoding["scale"],
+        "ticks": encoding["axis"],
+        "shades": scale_of(axis) | {"scheme": "viridis"},
+        "key": GRADIENT | ticks_of(axis),
+        "key_title": None if axis.scale == "linear" else "log scale",
+        "is_light": f"{mean} > 0.45 * {least} + 0.55 * {most}",
     }
 
 
-def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
-    """Return the encodings of a factor in each role that it can have."""
-    name = printable(factor.name)
+def _position(value: str, axis: Axis) -> str:
+    """Return Vega's expression for the position of a value on a scale."""
+    if axis.scale == "symlog":
+        return f"({value} < 0 ? -1 : 1) * log(1 + abs({value}) / {axis.linear_up_to!r})"
+    return value if axis.scale == "linear" else f"log({value})"
+
+
+def named_colours(texts: Sequence[str], field: str, title: str | None) -> Spec:
+    """Return the colour, line style and offset of values that have no order, with their key."""
+    key = {"field": field, "type": "ordinal", "title": title, "legend": LEGEND}
+    return {
+        "color": key | {"scale": {"domain": list(texts), "range": palette(len(texts))}},
+        "dash": key | {"scale": {"domain": list(texts), "range": cycled_dashes(len(texts))}},
+        "offset": {"field": field, "type": "ordinal", "scale": BESIDE | {"domain": list(texts)}},
+        "is_small": len(texts) <= MAX_LABELLED,
+    }  # fmt: skip
+
+
+def _colours(factor: Factor, k: int) -> Spec:
+    """Return the encodings of a factor as the colour. Numbers get shades, and many of them a gradient."""
     texts = texts_of(factor)
-    is_finite = has_axis(factor)
-    is_continuous = is_finite and len(texts) > MAX_IN_KEY
-    stride = math.ceil(len(texts) / MAX_TICKS)
-    is_long = not factor.is_number and sum(map(len, texts)) > 40
-    angle = -40 if is_long else 0
-    axis = {"ticks": False, "domain": False, "labelAngle": angle, "values": texts[::stride]}
-    axis |= {
-        "labelOverlap": "parity" if factor.is_number else False,
+    found = named_colours(texts, f"t{k}", in_words(factor.name))
+    if factor.is_number and len(texts) <= MAX_IN_KEY:
+        shades = [STEPS[round(place)] for place in np.linspace(0, len(STEPS) - 1, len(texts))]
+        colour = found["color"] | {"scale": {"domain": texts, "range": shades}}
+        return found | {"color": colour, "dash": NO_COLOUR["dash"]}
+    if has_axis(factor):
+        axis = factor_axis(factor)
+        colour = {"field": f"f{k}", "type": "quantitative", "title": axis.title}
+        colour |= {"scale": scale_of(axis) | {"scheme": SHADES}, "legend": GRADIENT | ticks_of(axis)}  # fmt: skip
+        return found | {"color": colour, "dash": NO_COLOUR["dash"]}
+    return found
+
+
+def factor_parts(
+    factor: Factor, k: int, *, is_grid: bool, axis: Axis | None = None, room: int = MAX_LEVEL_LABELS
+) -> Spec:
+    """Return the encodings of a factor in each role that it can have.
+
+    `axis` replaces the factor's usual axis. Labels with more characters than `room` are slanted.
+    """
+    texts = texts_of(factor)
+    stride = math.ceil(len(texts) / MAX_TICKS) if factor.is_number else 1
+    is_long = not factor.is_number and sum(map(len, texts)) > room
+    labels = {
+        "ticks": False,
+        "domain": False,
+        "labelAngle": -40 if is_long else 0,
+        "values": texts[::stride],
+        "labelOverlap": "parity" if len(texts) > MAX_TICKS or factor.is_number else False,
         "labelSeparation": 5,
         "labelPadding": 5,
         "tickCount": len(texts),
     }
-    named: Spec = {"field": f"t{k}", "type": "ordinal", "title": title_of(factor)}
-    x = across = named | {"scale": {"domain": texts}, "axis": axis}
-    colours = colours_of(factor, texts, f"t{k}")
-    if is_finite:
-        number = {"field": f"f{k}", "type": "quantitative", "title": title_of(factor)}
-        scale = _scale_of(factor)
-        ticks = list(factor.levels[::stride])
-        labels = f"{json.dumps(texts[::stride])}[indexof({json.dumps(ticks)}, datum.value)]"
-        marked = {"values": ticks, "labelExpr": labels, "tickCount": 10 * len(ticks)}
-        x = number | {
-            "title": title_of(factor) + ("" if scale["type"] == "linear" else LOG_SCALE),
-            "scale": scale | {"zero": False, "nice": False, "padding": 14},
-            "axis": {
-                "grid": False,
-                "labelOverlap": "greedy",
-                "labelSeparation": 4,
-                "labelFlush": False,
-            }
-            | (marked if is_grid or not is_continuous else {}),
-        }
-        if is_continuous:
-            colours["color"] = number | {"scale": scale | {"scheme": SHADES}, "legend": GRADIENT}
+    named: Spec = {"field": f"t{k}", "type": "ordinal", "title": in_words(factor.name)}
+    categories = named | {"scale": {"domain": texts}, "axis": labels}
+    x = categories
+    if has_axis(factor):
+        x = number_encoding(f"f{k}", axis or factor_axis(factor), padding=14)
+        if is_grid or len(texts) <= MAX_IN_KEY:
+            ticks = list(factor.levels[::stride])
+            words = f"{json.dumps(texts[::stride])}[indexof({json.dumps(ticks)}, datum.value)]"
+            x["axis"] = {"values": ticks, "labelExpr": words, "tickCount": 10 * len(ticks)}
+        x["axis"] |= {"grid": False, "labelOverlap": "greedy", "labelSeparation": 4, "labelFlush": False}  # fmt: skip
     down = {
         "scale": {"domain": texts, "reverse": factor.is_number},
-        "axis": axis | {"labelAngle": 0},
+        "axis": labels | {"labelAngle": 0},
     }
-    panel = named | {"field": f"p{k}", "title": None, "sort": {"field": f"c{k}", "op": "min"}}
-    return colours | {
-        "name": name,
-        "keys": [f"{kind}{k}" for kind in "ftpc"],
+    heading = {"labelExpr": "slice(datum.value, 2)"}
+    panel = {"field": f"p{k}", "type": "ordinal", "title": None, "header": heading}
+    return _colours(factor, k) | {
+        "name": printable(factor.name),
         "tooltip": in_tooltip(f"t{k}", factor.name),
         "x": x,
-        "group": f"g{k}",
-        "is_on_line": f"isValid(datum.g{k})",
         "curves": "curves" if factor.is_number else "dots",
-        "effect": "mean" if is_grid else f"e{k}",
-        "bin": x | {"field": f"b{k}"},
-        "across": across if is_grid else None,
+        "bin": x | {"field": "trend_x"},
+        "across": categories,
         # Cells overlap by about half a pixel, or the background would show between them as lines.
         "cell_width": {"band": 1 + len(texts) / 500},
         "cell_height": {"band": 1 + len(texts) / 300},
-        "categories": across,
-        "down": named | down if is_grid else None,
+        "down": named | down,
         "panel": panel if len(texts) <= MAX_PANELS else None,
-        "is_small": len(texts) <= MAX_LABELLED,
     }
-
-
-def _scale_of(factor: Factor) -> Spec:
-    """Return a logarithmic scale if that spreads the values more evenly. It may begin with 0."""
-    levels = np.array([level for level in factor.levels if level], dtype=np.float64)
-    if levels[0] > 0 and levels[-1] / LOGARITHMIC >= levels[0]:
-        even = np.linspace(0, 1, len(levels))
-        plain, log = (abs((x - x[0]) / np.ptp(x) - even).mean() for x in (levels, np.log(levels)))
-        if log < plain:
-            return (
-                {"type": "log"}
-                if factor.levels[0]
-                else {"type": "symlog", "constant": factor.levels[1] / 4}
-            )
-    return {"type": "linear"}

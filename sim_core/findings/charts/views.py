@@ -1,84 +1,77 @@
-"""Charts of a metric over the factors that the reader chooses, for files, Python and the report.
+"""Choose the default charts of a metric over factors, and give the report's explorer its parts.
 
-The report lets its reader choose any metric and any axes, without a server. A finished chart for
-each choice would make the page far too large, since their number grows with the fourth power of the
-number of factors. So a chart is put together from parts:
+A `View` says which factor has which role. For example, `View("wait", "curves", x=0, color=1)` draws `wait`
+over the first factor, with a line for each value of the second. Its numbers are a table of
+`findings/figures`, like those of a figure that a study describes.
 
-- a template for each kind of chart (`view_parts.TEMPLATES`), with gaps such as `$x` and `$color`,
-- the encodings of each factor, for every role that it can have (`view_parts.factor_parts`),
-- the titles, axis and columns of each metric (`Views.parts_of`).
-
-A `View` says which factor has which role, and `Views.specification` fills the gaps accordingly. For
-example, `View("wait", "curves", x=0, color=1)` draws `wait` over the first factor, with a line for
-each value of the second. Vega-Lite averages over any other factors, but only among lines that have the
-same values of the first. Other lines are drawn apart, and the lines of other factors not at all.
-
-`Views.for_page` gives all parts to the report, where `explorer.js` fills the gaps in the same way.
-If you change `specification`, change that script too. A browser test checks that both join the parts
-alike.
+The report lets its reader choose any view, without a server. A finished table for each choice would make the
+page far too large, since their number grows with the fourth power of the number of factors. So
+`Views.for_page` gives the page the means of the single points, the templates and the encodings.
+`explorer.js` averages these means and fills the templates, as Python does. A browser test compares what it
+draws with the table.
 """
 
 from __future__ import annotations
 
 import math
-from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Sequence
+from dataclasses import replace
 from functools import cached_property
-from types import MappingProxyType
 from typing import Any, NamedTuple
 
 import altair as alt
 import numpy as np
-import pandas as pd
 
-from quorumlab.sim_core.analysis.comparison.formatting import number_format, plain
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_CURVES, Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_CURVES
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
-from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, balanced_groups, varying_axes
-from quorumlab.sim_core.analysis.comparison.sweeps.scattered import bins_of
-from quorumlab.sim_core.analysis.comparison.sweeps.surface import spans_powers_of_ten
-from quorumlab.sim_core.analysis.per_draw import per_draw
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import varying_axes
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.findings.charts import view_parts
-from quorumlab.sim_core.findings.charts.assembly import as_chart, filled, in_panels, layered
-from quorumlab.sim_core.findings.charts.points import values_of
-from quorumlab.sim_core.findings.charts.theme import (
-    CONFIG,
-    DASHES,
-    PALETTE,
-    full_title,
-    mean_table,
-    metric_label,
+from quorumlab.sim_core.findings.charts.assembly import layered
+from quorumlab.sim_core.findings.charts.of_table import (
+    Placement,
+    is_dot_drawn,
+    value_parts,
+    value_tooltip,
 )
-from quorumlab.sim_core.findings.charts.view_parts import Spec, factor_parts, in_tooltip, texts_of
+from quorumlab.sim_core.findings.charts.theme import CONFIG, PALETTE, cycled_dashes, palette
+from quorumlab.sim_core.findings.charts.view_parts import Spec, columns_of, factor_parts
+from quorumlab.sim_core.findings.figures.arrangement import (
+    MAX_PANELS,
+    Arrangement,
+    arrange,
+    is_beside_lines,
+)
+from quorumlab.sim_core.findings.figures.axes import in_words
+from quorumlab.sim_core.findings.figures.marks import Subject
+from quorumlab.sim_core.findings.figures.over_factors import (
+    MAX_DOTS,
+    Display,
+    display_of,
+    effects_of,
+    map_title,
+    middles_of_bins,
+    over_factors,
+)
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.table import Entry, FigureTable, Kind
+from quorumlab.sim_core.findings.findings import FigureChart
 from quorumlab.sim_core.text.escaping import for_json, printable
 
-MAX_PANELS = 16
+MAX_ALL_PANELS = 16
 MAX_SCATTERS = 9
-MAX_DOTS = 2_000
-"""Single runs or points in one chart."""
 MAX_VALUES = 400_000
 """The most numbers that the report's page holds for these charts."""
-OF_METRIC = ("axis", "scale", "ticks", "shades", "format", "runs_opacity", "mean_opacity")
-ENTRY = "entry"
-"""The field that tells several metrics on one axis apart."""
-CROWDED = 0.02
-"""An axis is logarithmic if most means would lie within this share of a linear one."""
-WIDEST = 3.0
-"""Intervals are left out if one is this many times as wide as the range of all runs, as with two runs."""
-NOTES = {
-    "curves": "mean with 95 % interval",
-    "map": "means",
-    "scatter": "dots: points; line: mean",
-}
+MAX_JOINED = 200
+"""The page has so many colours for the curves of factors that cannot be averaged."""
 
 
 class View(NamedTuple):
     """What a chart shows. Factors are given by their places."""
 
     metric: str
-    kind: str
-    """One of the `TEMPLATES`."""
+    kind: Kind
+    """`curves`, `map` or `scatter`."""
     x: int
     color: int | None = None
     """In a heat map, the factor of the rows."""
@@ -88,360 +81,205 @@ class View(NamedTuple):
 class Views:
     """Makes the charts of points over their factors."""
 
-    def __init__(self, layout: Layout, runs: Sequence[RunRecord], sweep: Sweep | None) -> None:
-        """With a `sweep`, its findings decide on the usual metric and axes."""
+    def __init__(self, layout: Layout, source: Source) -> None:
+        """If the source has a sweep, its findings decide on the usual metric and axes."""
         self.layout = layout
-        self._sweep = sweep
-        self._runs = per_draw(runs)
-        every = (sweep.lead, *sweep.responses, *sweep.further) if sweep else ()
-        self._responses = {each.metric: each for each in every}
-        self.metrics = list(self._responses) or meanings_of(runs).told(metric_names(runs))
-        self.factors = [
-            factor_parts(f, k, is_grid=layout.is_grid)
-            | {"partners": self.partners_of(k), "averaged": self.averaged_with(k)}
-            for k, f in enumerate(layout.factors)
-        ]
-        self._metrics: dict[str, Spec] = {}
+        self.source = source
+        self._displays: dict[str, Display] = {}
 
-    def partners_of(self, axis: int) -> list[int]:
-        """Return the other factors that vary among the lines of a factor."""
-        blocks = self.layout.blocks[axis] if self.layout.is_grid else []
-        codes = self.layout.codes[np.concatenate(blocks)] if blocks else self.layout.codes
-        return [other for other in varying_axes(codes) if other != axis]
+    @cached_property
+    def metrics(self) -> list[str]:
+        """The metrics that the explorer offers."""
+        sweep = self.source.sweep
+        if sweep is None:
+            return self.source.meanings.told(metric_names(self.source.runs))
+        return list(dict.fromkeys(r.metric for r in (sweep.lead, *sweep.responses, *sweep.further)))
 
-    def averaged_with(self, axis: int) -> list[int]:
-        """Return the other factors that a curve over a factor averages, unless they have a role."""
-        codes = self.layout.codes
-        groups = self._balanced_groups(axis) if self.layout.is_grid else []
-        return sorted({k for cells in groups for k in varying_axes(codes[cells])} - {axis})
-
-    def _balanced_groups(self, axis: int) -> list[Codes]:
-        are_numbers = [factor.is_number for factor in self.layout.factors]
-        return balanced_groups(self.layout.codes, axis, are_numbers)
+    def axes_of(self, metric: str) -> list[int]:
+        """Return the factors, the strongest first."""
+        return self.source.strongest_first(self.layout, metric)
 
     def usual(self, metric: str, axes: Sequence[int] = ()) -> View:
         """Return the view that shows a metric best. `axes` are the factors, the strongest first."""
         x, *others = axes or self.axes_of(metric)
-        if not self.layout.is_grid:
+        layout = self.layout
+        if not layout.is_grid:
             return View(metric, "scatter", x)
-        others = [axis for axis in others if axis in self.factors[x]["partners"]]
-        sizes = [len(factor.levels) for factor in self.layout.factors]
+        blocks = layout.blocks[x]
+        partners = varying_axes(layout.codes[np.concatenate(blocks)] if blocks else layout.codes)
+        others = [axis for axis in others if axis in partners]
+        sizes = [len(factor.levels) for factor in layout.factors]
         panels = list[int]()
-        for axis in (axis for axis in others[1:] if self.factors[axis]["panel"]):
-            if len(panels) < 2 and math.prod(sizes[k] for k in (*panels, axis)) <= MAX_PANELS:
+        for axis in (axis for axis in others[1:] if sizes[axis] <= MAX_PANELS):
+            if len(panels) < 2 and math.prod(sizes[k] for k in (*panels, axis)) <= MAX_ALL_PANELS:
                 panels.append(axis)
-        has_map = (
-            len(sizes) == 2 or self.layout.is_complete
-        )  # or a cell would be an unbalanced mean
-        kind = "map" if has_map and others and sizes[others[0]] > MAX_CURVES else "curves"
-        return View(metric, kind, x, next(iter(others), None), tuple(panels))
+        is_map = self._has_map and others and sizes[others[0]] > MAX_CURVES
+        return View(
+            metric, "map" if is_map else "curves", x, next(iter(others), None), tuple(panels)
+        )
 
-    def best_chart(self, metric: str) -> alt.TopLevelMixin:
+    @property
+    def _has_map(self) -> bool:
+        """Whether any heat map has only balanced means."""
+        layout = self.layout
+        return layout.is_grid and (len(layout.factors) == 2 or layout.is_complete)
+
+    def best_chart(self, metric: str) -> FigureChart:
         """Return the chart that shows a metric best."""
         is_one = self.layout.is_grid and self.layout.has_all_lines(self.axes_of(metric)[0])
         return self.chart(self.usual(metric)) if is_one else self.each_factor(metric)
 
-    def chart(self, view: View) -> alt.TopLevelMixin:
+    def chart(self, view: View) -> FigureChart:
         """Return a view as an Altair chart."""
-        return as_chart(self.specification(view), self.table(view.metric))
+        table = self.table(view)
+        return FigureChart(Placement(table).chart(), [table])
 
-    def with_entries(
-        self, view: View, names: Mapping[str, str], theories: Collection[str] = ()
-    ) -> tuple[pd.DataFrame, Spec]:
-        """Return the data of several metrics on one axis, and the `changes` that tell them apart.
+    def table(self, view: View, entries: Sequence[Entry] = ()) -> FigureTable:
+        """Return the table of a view. `entries` replace its metric.
 
-        `names` has the words for each metric. The `theories` among them get a line without dots.
+        Raises:
+            UserError: A heat map would mix unbalanced points.
         """
-        words = list(map(printable, names.values()))
-        tables = [
-            self.table(metric).assign(**{ENTRY: own}).assign(is_theory=metric in theories)
-            for metric, own in zip(names, words, strict=True)
-        ]
-        key = {"field": ENTRY, "type": "nominal", "title": None, "legend": view_parts.LEGEND}
-        changes: Spec = {
-            "keys": [ENTRY],
-            "scale": view_parts.LINEAR,
-            "ticks": {},
-            "mean_opacity": 1,
-            "dash": key | {"scale": {"domain": words, "range": list(DASHES)}},
-        }
-        if view.color is None:
-            changes["color"] = key | {"scale": {"domain": words, "range": list(PALETTE)}}
-            changes["offset"] = {"field": ENTRY, "type": "nominal", "scale": {"domain": words}}
-        table = pd.concat(tables, ignore_index=True)
-        table.loc[table["is_theory"], ["low", "high"]] = None  # a formula has no uncertainty
-        table["runs"] = table["runs"].str[:0]  # the dots of several entries would hide their lines
-        return table, changes
+        colors = [] if view.color is None else [view.color]
+        kind = "heatmap" if view.kind == "map" else None
+        found = arrange(self.layout, view.x, colors, view.panels, kind)
+        subject = Subject(self.source, found, tuple(entries) or (Entry(view.metric, view.metric),))
+        is_known = not entries and found.layout is self.layout
+        return over_factors(subject, view.kind, self._display(view.metric) if is_known else None)
 
-    def each_factor(self, metric: str) -> alt.TopLevelMixin:
+    def varies(self, metric: str) -> bool:
+        """Return whether the means of a metric differ."""
+        means = self.source.means(metric)
+        return len({means[label].mean for label in self.layout.labels} - {None}) > 1
+
+    def each_factor(self, metric: str) -> FigureChart:
         """Return a panel for each of the strongest factors: its curves, or else a dot for each point."""
         if not self.layout.is_grid or self.layout.is_complete:
             return self._scatters(metric)
         axes = self.axes_of(metric)
         colours = sorted(axes, key=lambda k: self.layout.factors[k].is_number)  # choices first
-        views = [
-            self.usual(metric, [k, *(other for other in colours if other != k)])
-            for k in axes
-            if self.layout.blocks[k]
-        ]
-        specs = [
-            self.specification(view._replace(kind="curves", panels=()))
-            for view in views[:MAX_SCATTERS]
-        ]
-        notes = [spec.pop("title")["subtitle"][0].rpartition("; runs per")[0] for spec in specs]
-        parts = self.parts_of(metric)
-        if len(set(notes)) > 1:
-            for spec, note in zip(specs, notes, strict=True):
-                spec["title"] = {"text": note, "fontSize": 11, "fontWeight": "normal", "limit": 300}
-            notes = ["points that differ in one factor"]
-        title = {"text": parts["map_title"], "subtitle": [f"{notes[0]}; {parts['size']}"]}
-        panels = [layered(spec | {"width": 220, "height": 180}) for spec in specs]
-        scales = {"y": "shared", "color": "independent", "strokeDash": "independent"}
-        return alt.ConcatChart(
-            data=self.table(metric),
-            concat=panels,
-            columns=3,
-            title=title,
-            resolve={"scale": scales},
+        swept = [k for k in axes if self.layout.blocks[k]] or axes
+        views = (
+            self.usual(metric, [k, *(c for c in colours if c != k)]) for k in swept[:MAX_SCATTERS]
         )
+        axis = self._display(metric).axis  # the panels share it
+        tables = [self.table(view._replace(kind="curves", panels=())) for view in views]
+        tables = [replace(table, y_axis=axis) for table in tables]
+        notes = [table.notes[0].rpartition("; runs per")[0] for table in tables]
+        panels = []
+        for table, note in zip(tables, notes, strict=True):
+            placed = Placement(table)
+            spec = placed.specification() | {"width": 220, "height": 180, "data": placed.data}
+            del spec["title"]
+            if len(set(notes)) > 1:
+                text = printable(note)
+                spec["title"] = {"text": text, "fontSize": 11, "fontWeight": "normal", "limit": 300}
+            panels.append(layered(spec))
+        note = notes[0] if len(set(notes)) == 1 else "points that differ in one factor"
+        subtitle = [printable(f"{note}; {self._display(metric).on_runs}")]
+        title = {"text": printable(map_title(self._subject(metric))), "subtitle": subtitle}
+        scales = {"y": "shared", "color": "independent", "strokeDash": "independent"}
+        chart = alt.ConcatChart(concat=panels, columns=3, title=title, resolve={"scale": scales})
+        return FigureChart(chart, tables)
 
-    def _scatters(self, metric: str) -> alt.TopLevelMixin:
+    def _scatters(self, metric: str) -> FigureChart:
         """Return a panel for each of the strongest factors, with a dot for each point."""
-        axes = self.axes_of(metric)[:MAX_SCATTERS]
-        shown = self._responses[metric].shown if metric in self._responses else []
+        axes = self.axes_of(metric)
+        response = self.source.response(self.layout, metric)
         partners = {}  # the strongest interaction colours the panel of its weaker factor
-        for pair in [effect.factors for effect in shown if len(effect.factors) == 2][:1]:
-            stronger, weaker = sorted(map(self.layout.axis, pair), key=self.axes_of(metric).index)
+        for pair in [
+            e.factors for e in (response.shown if response else ()) if len(e.factors) == 2
+        ][:1]:
+            stronger, weaker = sorted(map(self.layout.axis, pair), key=axes.index)
             partners[weaker] = stronger
-        specs = [self.specification(View(metric, "scatter", k, partners.get(k))) for k in axes]
-        title, *_ = (spec.pop("title") for spec in specs)
-        most = MAX_DOTS // len(axes)
-        if len(self.layout.labels) > most:
-            title["subtitle"].append(f"{most:,} of the {len(self.layout.labels):,} dots are drawn")
+        tables = [
+            self.table(View(metric, "scatter", k, partners.get(k))) for k in axes[:MAX_SCATTERS]
+        ]
+        placements = [Placement(table, max_dots=MAX_DOTS // len(tables)) for table in tables]
+        specs = [placed.specification() | {"data": placed.data} for placed in placements]
+        title, *_ = [spec.pop("title") for spec in specs]
         panels = [layered(spec | {"width": 200, "height": 180}) for spec in specs]
-        return alt.ConcatChart(data=self.table(metric, most), concat=panels, columns=3, title=title)
+        return FigureChart(alt.ConcatChart(concat=panels, columns=3, title=title), tables)
 
-    def specification(self, view: View, changes: Mapping[str, Any] = MappingProxyType({})) -> Spec:
-        """Put the parts of a view together, without data. `explorer.js` does the same in a browser.
+    def _subject(self, metric: str) -> Subject:
+        """Return a figure in which each cell is a mark of its own."""
+        return Subject(self.source, self._every_cell, (Entry(metric, metric),))
 
-        `changes` replace some parts of the template, and their `keys` are added.
-        """
-        metric = self.parts_of(view.metric)
-        x = self.factors[view.x]
-        panels = [self.factors[k] for k in view.panels]
-        colour: Spec = view_parts.NO_COLOUR if view.color is None else self.factors[view.color]
-        used = [f for k, f in enumerate(self.factors) if k in (view.x, view.color, *view.panels)]
-        used = self.factors if view.kind == "scatter" else used
-        is_labelled = x["is_small"] and colour["is_small"] and not panels
-        parts = {
-            **{name: x[name] for name in ("x", "bin", "effect", "across", "group", "is_on_line")},
-            "cell_width": x["cell_width"],
-            **{n: colour.get(n) for n in ("color", "dash", "down", "offset", "cell_height")},
-            **{name: metric[name] for name in OF_METRIC},
-            "tooltip": [*(factor["tooltip"] for factor in used), *metric["tooltip"]],
-            "is_labelled": "isValid(datum.mean)" if is_labelled else "false",
-            **changes,
-            "keys": [*(key for factor in used for key in factor["keys"]), *changes.get("keys", ())],
-        }
-        if view.kind == "curves":
-            parts["keys"].append(x["group"])
-        note = metric["notes"][view.kind]
-        if ENTRY in parts["keys"]:
-            note = note.partition("; small dots")[0]
-        hidden = [k for k in x["partners"] if self.factors[k] not in used]
-        averaged = [k for k in hidden if k in x["averaged"] or view.kind == "map"]
-        apart = [k for k in hidden if k not in averaged]
-        if averaged:
-            note = f"mean over {', '.join(self.factors[k]['name'] for k in averaged)}"
-        if apart:
-            note += (
-                f"; a separate curve for each {', '.join(self.factors[k]['name'] for k in apart)}"
-            )
-        kind = x["curves"] if view.kind == "curves" else view.kind
-        template = filled(view_parts.TEMPLATES[kind], parts)
-        layers = template.pop("layer")
-        whole: Spec = template | {
-            "title": {"text": metric["title"], "subtitle": [f"{note}; {metric['size']}"]}
-        }
-        if view.kind == "map":
-            whole["title"]["text"] = metric["map_title"]
-        return in_panels(whole, layers, panels)
+    @cached_property
+    def _every_cell(self) -> Arrangement:
+        return arrange(self.layout, None, range(len(self.layout.factors)))
+
+    def _display(self, metric: str) -> Display:
+        if metric not in self._displays:
+            self._displays[metric] = display_of(self._subject(metric))
+        return self._displays[metric]
 
     def for_page(self) -> Spec | None:
         """Return all that a page needs to draw any view; None if the points are too many."""
-        n_cells = len(self.cells["label"])
-        n_columns = 5 if self.layout.is_grid else 5 + len(self.factors)
-        room = (MAX_VALUES - n_cells * len(self.cells)) // (n_columns * n_cells + MAX_DOTS)
-        if room < 1:
+        layout = self.layout
+        n_cells = len(layout.labels)
+        n_factors = len(layout.factors)
+        n_columns = 5 if layout.is_grid else 5 + n_factors
+        room = (MAX_VALUES - n_cells * (2 + 6 * n_factors)) // (n_columns * n_cells + MAX_DOTS)
+        if room < 1 or not self.metrics:
             return None
         return {
             "config": CONFIG,
             "templates": view_parts.TEMPLATES,
             "sizes": view_parts.SIZES,
             "no_colour": view_parts.NO_COLOUR,
-            "is_grid": self.layout.is_grid,
-            "has_map": self.layout.is_grid and (len(self.factors) == 2 or self.layout.is_complete),
-            "factors": self.factors,
-            "cells": self._columns(MAX_DOTS),
-            "metrics": [
-                self.parts_of(m) | {"usual": self.usual(m)._asdict()} for m in self.metrics[:room]
-            ],
+            "joined": view_parts.named_colours([], view_parts.JOINED, ""),
+            "palettes": [list(PALETTE), palette(MAX_JOINED)],
+            "dashes": cycled_dashes(MAX_JOINED),
+            "is_grid": layout.is_grid,
+            "has_map": self._has_map,
+            "factors": [self._factor_for_page(k) for k in range(n_factors)],
+            "labels": list(layout.labels),
+            "is_drawn": is_dot_drawn(n_cells, MAX_DOTS).astype(int).tolist(),
+            "metrics": [self._metric_for_page(metric) for metric in self.metrics[:room]],
         }
 
-    def varies(self, metric: str) -> bool:
-        """Return whether the means of a metric differ."""
-        return len(set(self.parts_of(metric)["columns"]["mean"]) - {None}) > 1
-
-    def axes_of(self, metric: str) -> list[int]:
-        """Return the factors, the strongest first."""
-        if self._sweep is not None and metric in self._responses:
-            return self._sweep.axes(self._responses[metric])
-        factors = self.layout.factors
-        return sorted(
-            range(len(factors)), key=lambda k: (not factors[k].is_number, -len(factors[k].levels))
-        )
-
-    def table(self, metric: str, n_dots: int = MAX_DOTS) -> pd.DataFrame:
-        """Return the data of a metric's charts: a row for each cell."""
-        return pd.DataFrame(self._columns(n_dots) | self.parts_of(metric)["columns"])
-
-    def _columns(self, n_dots: int) -> dict[str, list[Any]]:
-        is_drawn = np.random.default_rng(0).permutation(len(self.cells["label"])) < n_dots
-        return self.cells | {"is_drawn": is_drawn.tolist()}
-
-    @cached_property
-    def cells(self) -> dict[str, list[Any]]:
-        """The columns of the factors."""
+    def _factor_for_page(self, k: int) -> Spec:
         layout = self.layout
-        columns: dict[str, list[Any]] = {"label": list(layout.labels)}
-        for k, (factor, codes) in enumerate(zip(layout.factors, layout.codes.T, strict=True)):
-            columns[f"g{k}"] = self._groups(k)
-            texts = texts_of(factor)
-            values = [*map(float, factor.levels)] if view_parts.has_axis(factor) else texts
-            bins = codes if layout.is_grid else bins_of(factor, codes)
-            middles = pd.Series(codes).groupby(bins).transform("median").astype(int)
-            columns[f"c{k}"] = codes.tolist()
-            columns[f"t{k}"] = [texts[code] for code in codes]
-            title = view_parts.title_of(factor)
-            has_panels = bool(self.factors[k]["panel"])
-            columns[f"p{k}"] = [f"{title} {texts[c]}" if has_panels else "" for c in codes]
-            columns[f"f{k}"], columns[f"b{k}"] = (
-                [values[c] for c in own] for own in (codes, middles)
-            )
-        return columns
-
-    def _groups(self, axis: int) -> list[int | None]:
-        """Return the curve of each cell over a factor, or None for a cell on the lines of other factors.
-
-        A cell on no line at all is a dot by itself. So is every cell if the factor has no lines.
-        """
-        layout = self.layout
-        if not layout.is_grid:
-            return [0] * len(layout.labels)
-        numbers = np.full(len(layout.labels), -1)
-        for number, cells in enumerate(self._balanced_groups(axis)):
-            numbers[cells] = number
-        groups = numbers.tolist()
-        alone = set(layout.cells_on_no_line if layout.blocks[axis] else range(len(groups)))
-        return [g if g >= 0 else -1 - n if n in alone else None for n, g in enumerate(groups)]
-
-    def parts_of(self, name: str) -> Spec:
-        """Return what a chart needs of a metric: its titles, its axis and its columns."""
-        if name not in self._metrics:
-            self._metrics[name] = self._metric_parts(name)
-        return self._metrics[name]
-
-    def _metric_parts(self, name: str) -> Spec:
-        labels = self.cells["label"]
-        meanings = meanings_of(self._runs)
-        label = metric_label(name, meanings.of(name))
-        outcome = meanings.outcome(name)
-        values = values_of([run for run in self._runs if run.state == "finished"], name)
-        table = mean_table(values, label, ["label"]).set_index("label").reindex(labels)
-        lost = Counter(run.label for run in self._runs if run.state != "finished")
-        lost.update(values.loc[values["value"].isna(), "label"])
-        sizes = table["n"].fillna(0).astype(int)
-        notes = NOTES | {"panel": ""}
-        dots = {}
-        is_split = name in self._responses and self._responses[name].groups is not None
-        if is_split or sizes.max() < 2:
-            table = table.assign(low=np.nan, high=np.nan)
-            notes["curves"] = "line: mean"
-        width = (table["high"] - table["low"]).dropna()
-        span = table["mean"].max() - table["mean"].min()
-        # Bands as wide as this would hide the curves.
-        if len(self.factors) > 1 and len(width) and width.median() > span / 2:
-            table = table.assign(low=np.nan, high=np.nan)
-            notes["curves"] = f"means, whose 95 % intervals are about ± {plain(width.median() / 2)}"
-            notes["panel"] = f"no bands: intervals are about ± {plain(width.median() / 2)}"
-        elif len(width) and width.max() > WIDEST * (values["value"].max() - values["value"].min()):
-            table = table.assign(low=np.nan, high=np.nan)
-            notes["curves"] = "means, of too few runs for useful intervals"
-            notes["panel"] = "means, of too few runs for useful intervals"
-        if (is_split or len(self.factors) == 1) and sizes.max() > 1 and len(labels) <= MAX_DOTS:
-            some = values.dropna().groupby("label").head(MAX_DOTS // len(labels))
-            dots = some.groupby("label")["value"].agg(list).to_dict()
-            notes["curves"] += "; small dots: runs"
-        is_log = self._is_logarithmic(values, table["mean"])
-        if is_log:  # an interval may reach 0, which such an axis does not have
-            table = table.assign(low=table["low"].clip(lower=values["value"].min()))
-        columns = {key: for_json(table[key].tolist()) for key in ("mean", "low", "high")}
-        columns |= {
-            "n": sizes.tolist(),
-            "lost": [lost[x] for x in labels],
-            "runs": [dots.get(x, []) for x in labels],
+        factor = layout.factors[k]
+        is_on_line = np.zeros(len(layout.labels), dtype=int)
+        for block in layout.blocks[k] if layout.is_grid else ():
+            is_on_line[block] = 1
+        return factor_parts(factor, k, is_grid=layout.is_grid) | {
+            "words": in_words(factor.name),
+            "levels": columns_of(factor, k),
+            "is_string": [isinstance(level, str) for level in factor.levels],
+            "codes": layout.codes[:, k].tolist(),
+            "is_on_line": is_on_line.tolist(),
+            "is_beside": [*map(int, is_beside_lines(layout, k))],
+            "middles": [] if layout.is_grid else middles_of_bins(layout, k).tolist(),
         }
-        if not self.layout.is_grid:
-            columns |= self._effects(name, columns["mean"])
-        size = " to ".join(map(str, sorted({min(sizes[sizes > 0], default=0), sizes.max()})))
-        if any(columns["lost"]):
-            size += "; ×: values are missing"
+
+    def _metric_for_page(self, name: str) -> Spec:
+        subject = self._subject(name)
+        display = self._display(name)
+        numbers = display.means[0].numbers
+        columns: dict[str, Any] = {
+            "mean": numbers["value"],
+            "n": numbers["runs"].astype(int),
+            "lost": numbers["missing"].astype(int),
+        }
+        for end in ("low", "high") if display.shows_intervals else ():
+            columns[end] = numbers[end].clip(display.axis.least, display.axis.most)
+        for k in () if self.layout.is_grid else range(len(self.layout.factors)):
+            columns[f"e{k}"] = effects_of(subject, k, numbers["value"])
+        columns = {key: for_json(values.tolist()) for key, values in columns.items()}
+        if display.dots:
+            columns["runs"] = [display.dots.get(label, []) for label in self.layout.labels]
+        values = numbers["value"].tolist()
         return {
             "name": printable(name),
-            "title": label.title,
-            "axis": label.axis + view_parts.LOG_SCALE if is_log else label.axis,
-            # A heat map has no axis that could say which outcome of its metric it shows.
-            "map_title": full_title(name, meanings) if outcome and outcome.detail else label.title,
-            "scale": view_parts.LOGARITHMS if is_log else view_parts.LINEAR,
-            "shades": {"scheme": "viridis"},
-            "ticks": _ticks(table["mean"], is_log=is_log),
-            "format": number_format(table["mean"].tolist()),
-            "runs_opacity": 0.8 if is_split else 0.4,
-            "mean_opacity": 0.35 if is_split else 1,
-            "notes": notes,
-            "size": f"runs per point: {size}",
-            "tooltip": [
-                in_tooltip("mean", f"mean {name}", type="quantitative", format=",.6~g"),
-                in_tooltip("n", "number of runs"),
-            ],
+            "title": printable(subject.heading),
+            "map_title": printable(map_title(subject)),
+            "parts": value_parts(display.axis, values, shows_groups=display.shows_groups),
+            "tooltip": value_tooltip(name),
+            "on_curves": display.on_curves,
+            "on_runs": display.on_runs,
+            "usual": self.usual(name)._asdict(),
             "columns": columns,
         }
-
-    def _is_logarithmic(self, values: pd.DataFrame, means: pd.Series[float]) -> bool:
-        if not (self.layout.is_grid and means.median() < CROWDED * means.max()):
-            return False
-        samples = [own.to_numpy() for _, own in values.dropna().groupby("label")["value"]]
-        return spans_powers_of_ten(np.array(means.dropna(), dtype=np.float64), samples)
-
-    def _effects(self, metric: str, means: list[float | None]) -> dict[str, list[Any]]:
-        """Return the columns `e{k}`. Without a regression, they are the points' own means."""
-        columns = {f"e{k}": means for k in range(len(self.factors))}
-        for effect in self._responses[metric].effects if metric in self._responses else ():
-            k = self.layout.axis(effect.factors[0])
-            if effect.means and view_parts.has_axis(self.layout.factors[k]):
-                levels, values = np.array(effect.means, dtype=np.float64).T
-                line = np.interp(self.cells[f"b{k}"], levels, values).tolist()
-                columns[f"e{k}"] = [
-                    None if m is None else x for m, x in zip(means, line, strict=True)
-                ]
-        return columns
-
-
-def _ticks(means: pd.Series[float], *, is_log: bool) -> Spec:
-    """Return the ticks of a metric's axis: powers of ten, or Vega's own choice."""
-    if not is_log:
-        return {}
-    low = math.floor(math.log10(means.min()))
-    high = math.ceil(math.log10(means.max()))
-    powers = range(low, high + 1, math.ceil((high - low) / 6))
-    return {"values": [10.0**power for power in powers], "format": ",~g", "tickCount": 100}

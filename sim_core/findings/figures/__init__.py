@@ -1,15 +1,39 @@
-"""Draw the chart that a `Figure` describes: for a study's `figures`, `Results.plot` and `quorumlab plot`.
+"""Turn results and the description of a figure into a table with a row for each mark.
 
-`draw.py` takes these steps:
+All arithmetic of a figure happens here. The code that draws it (`charts/of_table.py`) only places the rows,
+so a picture cannot differ from its CSV file, and nothing here knows a library for drawing. The same tables
+serve a study's `figures`, `quorumlab plot`, `Results.plot`, the default charts over factors and over time,
+and the dashboard.
 
-1. `roles.py` selects the points, and gives each factor its role. It needs no runs, so a wrong factor is
-   refused before anything is simulated.
-2. `values.py` gives each run the values of `y`, divided by those of its control if there is one.
-3. One module draws each kind. `over_factors.py` has lines and heat maps, and uses the parts of the report's
-   explorer (`charts/views.py`). `over_steps.py` has time courses, `over_outcome.py` one outcome over
-   another, and `distributions.py` boxes, cumulative curves and shares. `frame.py` has what they share.
+Terms
+-----
 
-Two rules hold for every kind. The subtitle says what the value is, and over which factors it is averaged.
-And points are averaged only if they are *balanced*: each mean covers the same values of the hidden factors.
-Otherwise a curve would change where only the mix of points changes.
+- A *cell* is a point with a value for each factor. A point that belongs to two parts can have two cells.
+- A factor's *role* is the horizontal axis, the colour or a facet.
+- A *mark* is made of the cells that agree in all factors with a role. It is a dot, a bar or a whole curve
+  over time.
+- An *entry* is one value of `y`, such as a metric, a formula, or one value of a category.
+
+The order of events
+-------------------
+
+`tabulate.tables_of` takes these steps, with the runs of a `source.Source`:
+
+1. `roles` finds the factors that the description names, and `arrangement` decides which other factors can
+   be averaged. `controls` finds the control of each cell. These need no runs, so `placing` refuses most
+   mistakes before anything is simulated.
+2. `values` resolves the entries.
+3. `point_means` or `point_courses` computes the numbers of each cell, and `marks` averages cells into marks.
+   The module of the kind makes the rows: `over_factors`, `over_steps`, `over_outcome` or `distributions`.
+4. `axes` chooses scales and ticks. The result is a `table.FigureTable`.
+
+For example, `{x: dose, y: cases, relative_to: {dose: 0}}` for a sweep of `dose` and `size` divides the mean
+of each cell by the mean at dose 0 and the same size, and averages these ratios over the sizes:
+
+    dose  outcome  value  low  high  runs
+       0    cases   1.00               10
+       1    cases   0.64               10
+
+One rule holds for every kind: nothing is dropped or replaced in silence. A note says what is averaged or
+left out, and where something has no partner, such as a point without a control, the figure is refused.
 """

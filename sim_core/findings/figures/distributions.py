@@ -1,167 +1,130 @@
-"""How single runs are distributed: boxes, cumulative curves, and the shares of categories.
+"""Tables of how single runs are distributed: boxes and cumulative curves.
 
-The numbers are computed here and not in Vega-Lite, so a chart of many runs stays small. Boxes and
-cumulative curves pool the runs of balanced points. Shares are means of the points' means.
+Both pool the runs of a mark's points. With `relative_to`, each run is divided by its control's mean.
 """
 
 from __future__ import annotations
 
-import math
+from collections.abc import Iterator
 
-import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.findings.charts.points import values_of
-from quorumlab.sim_core.findings.charts.theme import PALETTE, PAPER, metric_label
-from quorumlab.sim_core.findings.charts.view_parts import SIZES, in_tooltip
-from quorumlab.sim_core.findings.charts.views import ENTRY
-from quorumlab.sim_core.findings.figures.frame import (
-    Frame,
-    layer,
-    number_axis,
-    number_in_tooltip,
-    runs_per_point,
-)
-from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.text.escaping import printable
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.ratios import divided
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.figures.axes import Axis, number_axis
+from quorumlab.sim_core.findings.figures.marks import ZERO_CONTROL, Subject, runs_per_point
+from quorumlab.sim_core.findings.figures.table import FigureTable
+from quorumlab.sim_core.findings.figures.values import values_of
 
 WHISKER = 1.5
 """Whiskers reach the last run within so many heights of the box, as Tukey's do."""
 MAX_CORNERS = 400
 MAX_OUTLIERS = 50
-MAX_WIDTH = 36
 
 
-def _runs(frame: Frame) -> tuple[pd.DataFrame, str]:
-    """Return a row for each run and value of `y`, and the words for their number."""
-    finished = [run for run in frame.runs if run.state == State.FINISHED]
-    parts = (values_of(finished, n).assign(**{ENTRY: printable(w)}) for n, w in frame.names.items())
-    values = pd.concat(parts).dropna(subset="value")
-    table = frame.cells.merge(values, on="label")
-    n_points = frame.cells["label"].nunique()
-    sizes = values[values["label"].isin(table["label"])].groupby(["label", ENTRY]).size()
-    words = runs_per_point(sizes)
-    n_lacking = n_points - table["label"].nunique()
-    return table, f"{words}; points without a value: {n_lacking:,}" if n_lacking else words
-
-
-def _axis_title(frame: Frame) -> str:
-    first = next(iter(frame.names))
-    if frame.figure.relative_to:
-        return "ratio to the control"
-    meaning = meanings_of(frame.runs).of(first)
-    return "value" if len(frame.names) > 1 else metric_label(first, meaning).axis
-
-
-def boxes(frame: Frame, title: str) -> alt.TopLevelMixin:
-    """Return a box for each value of `x` and each colour."""
-    assert frame.roles.x is not None
-    runs, sizes = _runs(frame)
-    rows = []
-    for keys, values in runs.groupby(frame.keys, sort=False)["value"]:
-        q1, median, q3 = values.quantile([0.25, 0.5, 0.75])
-        is_near = values.between(q1 - WHISKER * (q3 - q1), q3 + WHISKER * (q3 - q1))
-        far = np.sort(values[~is_near].to_numpy())
-        numbers = {
-            "q1": q1,
-            "median": median,
-            "q3": q3,
-            "far": _thinned(far, MAX_OUTLIERS).tolist(),
-        }
-        ends = {"low": values[is_near].min(), "high": values[is_near].max()}
-        rows.append(dict(zip(frame.keys, keys, strict=True)) | numbers | ends)
-    y = number_axis("q1", _axis_title(frame), runs["value"], is_log="y" in frame.figure.log)
-    x = frame.views.factors[frame.roles.x]["categories"]
-    place = {"x": x, "xOffset": frame.colours["offset"]}
-    own = place | {"color": frame.colours["color"]}
-    numbers_shown = [
-        number_in_tooltip(name, name) for name in ("low", "q1", "median", "q3", "high")
-    ]
-    # A thick rule is centred on its place like the whisker, which a bar beside others is not.
-    n_boxes = math.prod(
-        len(frame.roles.layout.factors[k].levels)
-        for k in (frame.roles.x, frame.roles.color)
-        if k is not None
+def boxes(subject: Subject) -> FigureTable:
+    """Return a box for each mark: `value` is the median, and `low` and `high` are the whiskers' ends."""
+    runs, words, more = _runs(subject)
+    found = []
+    for cell, _, values in _of_marks(subject, runs):
+        q1, median, q3 = np.quantile(values, [0.25, 0.5, 0.75])
+        is_near = (q1 - WHISKER * (q3 - q1) <= values) & (values <= q3 + WHISKER * (q3 - q1))
+        low, high = values[is_near][[0, -1]]
+        outliers = _evenly(values[~is_near], MAX_OUTLIERS).tolist()
+        if len(outliers) < (~is_near).sum():
+            more[f"of more than {MAX_OUTLIERS} outliers, a box shows that many at even ranks"] = (
+                None
+            )
+        found.append((cell, median, low, high, len(values), q1, q3, outliers))
+    names = ["cell", "value", "low", "high", "runs", "q1", "q3", "outliers"]
+    numbers = pd.DataFrame(found, columns=names)
+    rows = subject.rows(numbers.pop("cell").to_numpy(np.intp), 0).join(numbers)
+    axis = number_axis(subject.axis_name, runs["value"].to_numpy(), is_log="y" in subject.log)
+    on_marks = [f"quartiles and median of the runs{_pooled(subject)}", subject.on_apart("box")]
+    notes = subject.all_notes([*on_marks, *words], *more)
+    return FigureTable(
+        "boxes", rows, subject.arrangement, subject.entries, axis, subject.heading, notes
     )
-    width = min(MAX_WIDTH, 0.55 * SIZES[len(frame.roles.panels)][0] / n_boxes)
-    box = {"type": "rule", "strokeWidth": width, "opacity": 0.85}
-    dots = layer({"type": "circle", "size": 16}, y=y | {"field": "far"}, **own)
-    layers = [
-        layer(
-            {"type": "rule", "strokeWidth": 1}, y=y | {"field": "low"}, y2={"field": "high"}, **own
-        ),
-        layer(box, y=y, y2={"field": "q3"}, tooltip=[*frame.tooltip, *numbers_shown], **own),
-        layer(
-            {
-                "type": "point",
-                "filled": True,
-                "size": 36,
-                "opacity": 1,
-                "fill": PAPER,
-                "stroke": PALETTE[-1],
-                "strokeWidth": 1,
-            },
-            y=y | {"field": "median"},
-            **place,
-        ),
-        dots | {"transform": [{"flatten": ["far"]}]},
-    ]
-    note = f"quartiles and median of the runs{frame.pooled('pooled')}; {sizes}"
-    return frame.chart(layers, pd.DataFrame(rows), title, note)
 
 
-def _thinned(values: np.typing.NDArray[np.float64], most: int) -> np.typing.NDArray[np.float64]:
+def cumulative(subject: Subject) -> FigureTable:
+    """Return the corners of each curve: `share` of the runs have at most `value`."""
+    runs, words, more = _runs(subject)
+    parts = []
+    for cell, entry, values in _of_marks(subject, runs):
+        corners = np.unique(values)
+        if len(corners) > MAX_CORNERS:  # at even ranks, no share is off by more than a pixel
+            corners = np.unique(_evenly(values, MAX_CORNERS))
+            more[f"a curve has at most {MAX_CORNERS} corners"] = None
+        shares = np.searchsorted(values, corners, side="right") / len(values)
+        rows = subject.rows(np.full(len(corners) + 1, cell), entry)
+        parts.append(
+            rows.assign(
+                value=[corners[0], *corners],
+                low=np.nan,
+                high=np.nan,
+                runs=len(values),
+                share=[0.0, *shares],
+            )
+        )
+    on_marks = [f"distribution of the runs{_pooled(subject)}", subject.on_apart("curve")]
+    return FigureTable(
+        "ecdf",
+        pd.concat(parts, ignore_index=True),
+        subject.arrangement,
+        subject.entries,
+        Axis("share of runs with at most this value", has_zero=True),
+        subject.heading,
+        subject.all_notes([*on_marks, *words], *more),
+        number_axis(subject.axis_name, runs["value"].to_numpy(), is_log=bool(subject.log)),
+    )
+
+
+def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
+    """Return `cell`, `entry` and `value` of each run, the words for their number, and further notes.
+
+    Raises:
+        UserError: No run has a value.
+    """
+    cells = pd.DataFrame({"label": subject.labels}).reset_index(names="cell")
+    cells = cells[subject.is_first_of_point]
+    parts = []
+    more: dict[str, None] = {}
+    for place, entry in enumerate(subject.entries):
+        runs = cells.merge(values_of(subject.source.finished, entry.name), on="label")
+        if subject.controls is not None:
+            means = subject.source.means(entry.name)
+            divisors = np.array([means[x].mean for x in subject.controls.labels], dtype=float)
+            runs["value"] = divided(runs["value"].to_numpy(), divisors[runs["cell"]])
+            if (divisors == 0).any():
+                more[ZERO_CONTROL] = None
+        parts.append(runs.assign(entry=place).dropna())
+    runs = pd.concat(parts, ignore_index=True)
+    if runs.empty:
+        raise UserError(f"no run of these points has a value of {subject.heading} to draw")
+    words = [runs_per_point(np.array(runs.groupby(["cell", "entry"]).size()))]
+    n_lacking = cells["label"].nunique() - runs["label"].nunique()
+    if n_lacking:
+        words.append(f"points without a value: {n_lacking:,}")
+    return runs, words, more
+
+
+def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, Values]]:
+    """Yield a cell, the entry and the sorted values of each mark that has runs."""
+    found = subject.arrangement
+    cells = found.first_cells[found.marks[runs["cell"]]]
+    keys = [runs["entry"].to_numpy(), found.marks[cells]]
+    for _, own in runs.assign(cell=cells).groupby(keys):
+        yield own["cell"].iloc[0], own["entry"].iloc[0], np.sort(own["value"].to_numpy())
+
+
+def _pooled(subject: Subject) -> str:
+    found = subject.arrangement
+    return f", pooled over {found.names(found.averaged)}" if subject.is_pooled.any() else ""
+
+
+def _evenly(values: Values, most: int) -> Values:
     places = np.linspace(0, len(values) - 1, min(most, len(values))).round().astype(int)
     return np.asarray(values[places], dtype=np.float64)
-
-
-def cumulative(frame: Frame, title: str) -> alt.TopLevelMixin:
-    """Return, for each colour, the share of runs with at most each value."""
-    runs, sizes = _runs(frame)
-    keys = [*frame.keys, ENTRY]
-    parts = []
-    for own, values in runs.groupby(keys, sort=False)["value"]:
-        every = np.sort(values.to_numpy())
-        corners = _thinned(np.unique(every), MAX_CORNERS)
-        shares = np.searchsorted(every, corners, side="right") / len(every)
-        curve = {"value": [corners[0], *corners], "share": [0.0, *shares]}
-        parts.append(pd.DataFrame({**curve, **dict(zip(keys, own, strict=True))}))
-    is_log = bool(frame.figure.log)
-    x = number_axis("value", _axis_title(frame), runs["value"], is_log=is_log)
-    y = {"field": "share", "type": "quantitative", "title": "share of runs with at most this value"}
-    line = {"type": "line", "interpolate": "step-after"}
-    tooltip = [
-        *frame.tooltip,
-        number_in_tooltip("value", "value"),
-        number_in_tooltip("share", "share"),
-    ]
-    curves = layer(line, x=x, y=y, order={"field": "share"}, tooltip=tooltip, **frame.styles())
-    note = f"distribution of the runs{frame.pooled('pooled')}; {sizes}"
-    return frame.chart([curves], pd.concat(parts), title, note)
-
-
-def shares(frame: Frame, title: str) -> alt.TopLevelMixin:
-    """Return a bar for each value of `x`, divided among the values of `y`."""
-    assert frame.roles.x is not None
-    runs, sizes = _runs(frame)
-    keys = frame.keys
-    of_points = runs.groupby([*keys, ENTRY, "label"], sort=False)["value"].mean()
-    table = of_points.groupby([*keys, ENTRY], sort=False).agg(["mean", "count"]).reset_index()
-    table = table.merge(frame.cells.groupby(keys).size().rename("cells").reset_index(), on=keys)
-    table = table[table["count"] == table["cells"]]
-    places = {printable(words): place for place, words in enumerate(frame.names.values())}
-    totals = table.groupby(keys)["mean"].transform("sum")
-    table = table.assign(share=table["mean"] / totals, place=table[ENTRY].map(places))
-    colours = frame.entries(PALETTE)
-    colours["legend"] |= {"symbolType": "square", "symbolSize": 100}
-    bars = layer(
-        {"type": "bar"},
-        x=frame.views.factors[frame.roles.x]["categories"],
-        y={"field": "share", "type": "quantitative", "title": "share", "scale": {"domain": [0, 1]}},
-        color=colours,
-        order={"field": "place"},
-        tooltip=[*frame.tooltip, in_tooltip(ENTRY, "of"), number_in_tooltip("share", "share")],
-    )
-    return frame.chart([bars], table, title, f"shares{frame.pooled('averaged')}; {sizes}")

@@ -12,15 +12,13 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.findings.findings import Findings, Section
+from quorumlab.sim_core.findings.findings import Chart, Findings, Section
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.slices import Where, conditions_of
 from quorumlab.sim_core.text.escaping import for_file
 
 if TYPE_CHECKING:  # they are slow to import
-    import altair as alt
-
-    from quorumlab.sim_core.findings.figures.draw import Source
+    from quorumlab.sim_core.findings.figures.source import Source
     from quorumlab.sim_core.ledger.store import Ledger
 
 FIGURES = "Figures"
@@ -52,10 +50,13 @@ def source_of(
     steps_of: StepsOf,
 ) -> Source:
     """Return what the figures of an experiment are drawn from: its runs with their outcomes."""
-    from quorumlab.sim_core.findings.figures.draw import Source  # slow
+    from quorumlab.sim_core.findings.figures.source import Source  # slow
 
     sweep = found.comparison.sweep if found.comparison else None
-    return Source((found.outcomes or results).records, sweep, ledger, steps_of, config.output.time)
+    own = found.outcomes or results
+    means = dict(zip(own.labels, own.points, strict=True))
+    time = config.output.time
+    return Source(own.records, sweep, ledger, steps_of, time, config.has_bands, means)
 
 
 def with_figures(
@@ -76,9 +77,9 @@ def with_figures(
 
 
 def _charts(figures: Mapping[str, Figure], source: Source) -> Iterator[Section]:
-    from quorumlab.sim_core.findings.figures.draw import draw  # slow
+    from quorumlab.sim_core.findings.charts.of_table import draw  # slow
 
-    charts: dict[str, alt.TopLevelMixin] = {}
+    charts: dict[str, Chart] = {}
     problems = []
     for name, figure in figures.items() if source.finished else ():
         try:

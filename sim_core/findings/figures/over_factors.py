@@ -1,53 +1,237 @@
-"""Lines and heat maps of means over factors, from the same parts as the report's explorer."""
+"""Tables of means over factors: curves, heat maps, stacked bars, and the dots of a sample."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
 
-import altair as alt
+import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.findings.charts.assembly import as_chart
-from quorumlab.sim_core.findings.charts.view_parts import LOG_SCALE, Spec, has_axis
-from quorumlab.sim_core.findings.charts.views import View
-from quorumlab.sim_core.findings.figures.frame import Frame, log_scale
-from quorumlab.sim_core.text.escaping import printable
+from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
+from quorumlab.sim_core.analysis.comparison.sweeps.scattered import bins_of
+from quorumlab.sim_core.analysis.comparison.sweeps.surface import spans_powers_of_ten
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.findings.figures.axes import (
+    Axis,
+    factor_axis,
+    full_title,
+    has_axis,
+    number_axis,
+)
+from quorumlab.sim_core.findings.figures.marks import (
+    MarkSums,
+    Numbers,
+    Subject,
+    as_shares,
+    runs_per_point,
+    theory_once,
+)
+from quorumlab.sim_core.findings.figures.point_means import CellMeans, cell_means, single_runs
+from quorumlab.sim_core.findings.figures.table import FigureTable, Kind
+
+MAX_DOTS = 2_000
+"""Single runs or points in one chart."""
+CROWDED = 0.02
+"""An axis is logarithmic if most means would lie within this share of a linear one."""
+WIDEST = 3.0
+"""Intervals are left out if one is this many times as wide as the range of all runs, as with two runs."""
+MISSING = "×: values are missing"
 
 
-def over_factors(frame: Frame, title: str, theories: Collection[str]) -> alt.TopLevelMixin:
-    """Return the chart. The `theories` are formulas of the parameters, which get no dots."""
-    figure = frame.figure
-    roles = frame.roles
-    views = frame.views
-    assert roles.x is not None
-    kind = "map" if figure.kind == "heatmap" else "curves" if roles.layout.is_grid else "scatter"
-    first = next((name for name in frame.names if name not in theories), next(iter(frame.names)))
-    view = View(first, kind, roles.x, roles.color, roles.panels)
-    table = views.table(first)
-    changes = Spec()
-    if len(frame.names) > 1:
-        table, changes = views.with_entries(view, frame.names, theories)
-        changes["axis"] = printable(frame.names[first] if theories else "value")
-    if figure.relative_to:
-        changes["axis"] = "ratio to the control"
-    if "y" in figure.log:
-        means = table["mean"].astype(float)
-        if means.min() > 0:  # an interval may reach 0, which such an axis does not have
-            table["low"] = table["low"].astype(float).clip(lower=means.min() / 2)
-        dots = pd.Series([value for runs in table["runs"] for value in runs], dtype=float)
-        scale = log_scale(pd.concat([means, dots]) if len(dots) else means)
-        axis = str(changes.get("axis", views.parts_of(first)["axis"])).removesuffix(LOG_SCALE)
-        changes |= {"scale": scale, "ticks": {}, "axis": axis + LOG_SCALE}
-        changes["shades"] = {key: scale[key] for key in ("type", "constant") if key in scale}
-        changes["shades"]["scheme"] = "viridis"
-    factor = roles.layout.factors[roles.x]
-    if "x" in figure.log and has_axis(factor):
-        own = views.factors[roles.x]
-        scale = log_scale(pd.Series(factor.levels, dtype=float))
-        name = own["x"]["title"] + LOG_SCALE
-        changes |= {role: own[role] | {"scale": scale, "title": name} for role in ("x", "bin")}
-    spec = views.specification(view, changes)
-    if len(frame.names) > 1 or figure.relative_to:
-        spec["title"]["text"] = printable(title)
-    spec["title"]["subtitle"] += map(printable, frame.notes)
-    return as_chart(spec, table)
+class Display(NamedTuple):
+    """How the means of a figure's cells are best shown. It does not depend on the roles of the factors."""
+
+    means: list[CellMeans]
+    """One for each entry."""
+    axis: Axis
+    shows_intervals: bool
+    on_intervals: str
+    """Why the intervals are left out, or an empty string."""
+    dots: dict[str, list[float]]
+    """The single runs to draw, by label."""
+    shows_groups: bool
+    on_runs: str
+
+    @property
+    def on_curves(self) -> str:
+        """What the marks of a figure with curves are, if none of them is averaged."""
+        words = "mean with 95 % interval" if self.shows_intervals else "line: mean"
+        words = self.on_intervals or words
+        return f"{words}; small dots: runs" if self.dots else words
+
+
+def display_of(subject: Subject) -> Display:
+    """Return the means of a figure's cells, and the choices that follow from them."""
+    means = [cell_means(subject, entry) for entry in subject.entries]
+    of_runs = [m.numbers for m, e in zip(means, subject.entries, strict=True) if not e.is_theory]
+    value, low, high, sizes = (
+        np.concatenate([numbers[name] for numbers in of_runs])
+        for name in ("value", "low", "high", "runs")
+    )
+    layout = subject.arrangement.layout
+    is_plain = len(subject.entries) == 1 and subject.controls is None
+    response = subject.source.response(layout, subject.entries[0].name) if is_plain else None
+    has_groups = response is not None and response.groups is not None
+    runs = pd.concat([single_runs(subject, entry) for entry in subject.measured])
+    widths = (high - low)[~np.isnan(high - low)]
+    on_intervals = ""
+    if len(widths) and not has_groups:
+        # Bands as wide as this would hide the curves.
+        if len(layout.factors) > 1 and np.median(widths) > _span(value) / 2:
+            on_intervals = f"means, whose 95 % intervals are about ± {plain(np.median(widths) / 2)}"
+        elif subject.controls is None and widths.max() > WIDEST * _span(runs["value"].to_numpy()):
+            on_intervals = "means, of too few runs for useful intervals"
+    dots = {}
+    has_room = (has_groups or len(layout.factors) == 1) and len(subject.labels) <= MAX_DOTS
+    if is_plain and has_room and sizes.max() > 1:
+        first = runs.groupby("label").head(MAX_DOTS // len(subject.labels))
+        dots = {str(label): own.tolist() for label, own in first.groupby("label")["value"]}
+    is_log = "y" in subject.log or (is_plain and layout.is_grid and _is_crowded(value, runs))
+    drawn = np.concatenate([*(each.numbers["value"] for each in means), *dots.values()])
+    axis = number_axis(subject.axis_name, drawn, is_log=is_log, is_share=subject.is_share)
+    if axis.least == 0 and (runs["value"] < 0).any():
+        axis = replace(axis, least=-np.inf)
+    shows_intervals = bool(len(widths)) and not (has_groups or on_intervals)
+    on_runs = runs_per_point(sizes)
+    if any(numbers["missing"].any() for numbers in of_runs) or np.isnan(value).any():
+        on_runs += f"; {MISSING}"
+    return Display(means, axis, shows_intervals, on_intervals, dots, has_groups, on_runs)
+
+
+def _span(values: Values) -> float:
+    return float(np.nanmax(values) - np.nanmin(values))
+
+
+def _is_crowded(means: Values, runs: pd.DataFrame) -> bool:
+    """Return whether the means need a logarithmic axis."""
+    means = means[~np.isnan(means)]
+    if not len(means) or np.median(means) >= CROWDED * means.max():
+        return False
+    return spans_powers_of_ten(means, [own.to_numpy() for _, own in runs.groupby("label")["value"]])
+
+
+def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -> FigureTable:
+    """Return the table of the kind `curves`, `map` or `scatter`. Pass the `display` if it is known."""
+    display = display or display_of(subject)
+    found = subject.arrangement
+    assert found.x is not None
+    is_pooled = kind != "scatter" and bool(subject.is_pooled.any())
+    if kind == "scatter":
+        rows = _dots(subject, display)
+        on_marks = "dots: points; line: mean"
+    else:
+        rows = _rows(subject, _of_marks(subject, display.means))
+        on_marks = display.on_curves if kind == "curves" else "means"
+    if is_pooled:
+        on_marks = f"mean over {found.names(found.averaged)}"
+    elif kind == "curves" and display.dots:
+        rows["single_runs"] = [display.dots.get(subject.labels[cell], []) for cell in rows["cell"]]
+    factor = found.layout.factors[found.x]
+    on_apart = "" if kind == "scatter" else subject.on_apart("curve")
+    on_ratios = dict.fromkeys(note for each in display.means for note in each.notes)
+    return FigureTable(
+        kind,
+        rows,
+        found,
+        subject.entries,
+        display.axis,
+        map_title(subject) if kind == "map" else subject.heading,
+        subject.all_notes([on_marks, on_apart, display.on_runs], *on_ratios),
+        factor_axis(factor, is_log="x" in subject.log) if has_axis(factor) else None,
+        shows_intervals=kind == "curves" and display.shows_intervals and not is_pooled,
+        on_intervals=display.on_intervals if kind == "curves" and not is_pooled else "",
+        on_runs=display.on_runs,
+        shows_groups=display.shows_groups and not is_pooled,
+    )
+
+
+def map_title(subject: Subject) -> str:
+    """Return a title for a figure that has no axis to say which outcome of its metric it shows."""
+    name = subject.entries[0].name
+    outcome = subject.source.meanings.outcome(name)
+    if outcome and outcome.detail and not subject.title:
+        return full_title(name, subject.source.meanings)
+    return subject.heading
+
+
+def stacked_bars(subject: Subject, *, is_whole: bool) -> FigureTable:
+    """Return a bar for each value of `x`, divided among the entries. See `as_shares`."""
+    means = [cell_means(subject, entry) for entry in subject.entries]
+    rows = _rows(subject, as_shares(subject, _of_marks(subject, means), is_whole=is_whole))
+    found = subject.arrangement
+    words = ["shares", subject.on_apart("bar")]
+    if subject.is_pooled.any():
+        words[0] += f", averaged over {found.names(found.averaged)}"
+    words.append(runs_per_point(np.concatenate([each.numbers["runs"] for each in means])))
+    if rows["missing"].any() or rows["value"].isna().any():
+        words.append(MISSING)
+    axis = Axis("share", least=0, most=1)
+    notes = subject.all_notes(words)
+    return FigureTable("bars", rows, found, subject.entries, axis, subject.heading, notes)
+
+
+def _of_marks(subject: Subject, means: Sequence[CellMeans]) -> list[Numbers]:
+    found = []
+    for each in means:
+        sums = MarkSums(subject, n_places=1)
+        columns = {name: values[:, np.newaxis] for name, values in each.numbers.items()}
+        sums.add(np.arange(len(subject.labels)), columns)
+        found.append(sums.numbers())
+    return found
+
+
+def _rows(subject: Subject, of_entries: Sequence[Numbers]) -> pd.DataFrame:
+    parts = []
+    for place, (entry, numbers) in enumerate(zip(subject.entries, of_entries, strict=True)):
+        marks, is_neutral = theory_once(subject, entry, numbers["value"])
+        rows = subject.rows(subject.arrangement.first_cells[marks], place, is_neutral=is_neutral)
+        parts.append(rows.assign(**{name: values[marks, 0] for name, values in numbers.items()}))
+    return pd.concat(parts, ignore_index=True).astype({"runs": int, "missing": int})
+
+
+def _dots(subject: Subject, display: Display) -> pd.DataFrame:
+    """Return a row for each point of a sample, with the place of the trend line in its bin of `x`."""
+    found = subject.arrangement
+    assert found.x is not None
+    middles = middles_of_bins(found.layout, found.x)
+    levels = np.array(found.layout.factors[found.x].levels, dtype=object)
+    keys = [middles, *found.layout.codes[:, found.panels].T]
+    parts = []
+    for place, means in enumerate(display.means):
+        rows = subject.rows(np.arange(len(middles)), place).assign(is_pooled=False, **means.numbers)
+        values = means.numbers["value"]
+        effects = pd.Series(values if found.panels else effects_of(subject, found.x, values))
+        rows["trend_x"] = levels[middles]
+        rows["trend"] = effects.groupby(keys).transform("mean")
+        parts.append(rows)
+    return pd.concat(parts, ignore_index=True).astype({"runs": int, "missing": int})
+
+
+def middles_of_bins(layout: Layout, axis: int) -> Codes:
+    """Return, for each cell of a sample, the level of a factor in the middle of the cell's bin."""
+    codes = layout.codes[:, axis]
+    bins = codes if layout.is_grid else bins_of(layout.factors[axis], codes)
+    return pd.Series(codes).groupby(bins).transform("median").to_numpy(np.intp)
+
+
+def effects_of(subject: Subject, axis: int, means: Values) -> Values:
+    """Return the mean in each cell's bin without the effects of other factors, as the answer has it.
+
+    Without such a regression, return the cells' own means.
+    """
+    found = subject.arrangement
+    factor = found.layout.factors[axis]
+    if len(subject.entries) > 1 or subject.controls or found.layout.is_grid or not has_axis(factor):
+        return means
+    response = subject.source.response(found.layout, subject.entries[0].name)
+    for effect in response.effects if response else ():
+        if effect.means and effect.factors[0] == factor.name:
+            levels, values = np.array(effect.means, dtype=np.float64).T
+            middles = middles_of_bins(found.layout, axis)
+            line = np.interp(np.array(factor.levels, dtype=float)[middles], levels, values)
+            return np.where(np.isnan(means), np.nan, line)
+    return means

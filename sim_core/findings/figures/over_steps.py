@@ -1,226 +1,322 @@
-"""Time courses: the mean of series over the steps, as curves or as stacked shares.
+"""Tables of time courses: series over the steps or over a model's own clock, as curves or stacked shares.
 
-A formula such as `ill / size` is computed for each run and step before any mean is taken. It may use
-`step`, so a formula of the parameters draws theory beside the curves.
+Every row is the value at a real step. A curve with too many steps keeps the extremes of short spans
+(`table.extreme_steps`).
+
+A *clock* is a series that holds the time of each event, such as the column `time` of a SimPy log. `x` may
+also be an outcome, and the last value of every series is one. So `x` is taken for a clock only if it is
+named like a time, never falls, and everything in `y` is a series.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+import re
+from collections.abc import Collection, Sequence
+from dataclasses import replace
 
-import altair as alt
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns
+from quorumlab.sim_core.analysis.chance import uses_no_randomness
 from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.curves import CARRIED, point_curves
-from quorumlab.sim_core.analysis.frames import StepsOf, without_settings
-from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting, setting_of
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.spans import span_notes
-from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
+from quorumlab.sim_core.analysis.curves import CARRIED
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.frames import without_settings
+from quorumlab.sim_core.analysis.intervals import Samples
+from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting
+from quorumlab.sim_core.analysis.series_outcomes import LIKE_A_TIME
+from quorumlab.sim_core.analysis.stored_bands import MAX_VALUES
 from quorumlab.sim_core.config.figures import STEP
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.charts.theme import (
-    MAX_DRAWN,
-    PALETTE,
-    metric_label,
-    with_intervals,
+from quorumlab.sim_core.findings.figures.arrangement import Arrangement
+from quorumlab.sim_core.findings.figures.axes import metric_label, number_axis
+from quorumlab.sim_core.findings.figures.marks import (
+    MarkSums,
+    Numbers,
+    Subject,
+    as_shares,
+    runs_per_point,
+    theory_once,
 )
-from quorumlab.sim_core.findings.charts.views import ENTRY
-from quorumlab.sim_core.findings.figures.frame import Frame, layer, number_axis, runs_per_point
-from quorumlab.sim_core.findings.figures.values import formula_of
-from quorumlab.sim_core.metrics.arithmetic import Formula, Undefined
+from quorumlab.sim_core.findings.figures.point_courses import Course, add_runs, add_theory
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.table import (
+    THINNED,
+    Entry,
+    FigureTable,
+    extreme_steps,
+    steps_per_curve,
+)
+from quorumlab.sim_core.findings.figures.values import formula_of, is_fixed_setting
 from quorumlab.sim_core.metrics.names import COLUMNS
-from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.text.escaping import printable
 from quorumlab.sim_core.text.messages import expect_known
 
-MAX_X_VALUES = 300
-MAX_VALUES = 60_000
+MAX_STEPS = 5_000
+MAX_ROWS = 100_000
 MAX_BANDS = 12
 """More curves get no bands, which would hide each other."""
+UNIT_OF_TIME = re.compile(r"(?i)(.*\.)?(second|minute|hour|day|week|month|year|tick)s?")
 
 
-def series_names(steps_of: StepsOf, runs: Sequence[RunRecord]) -> list[str]:
-    """Return the series that the first of some runs have."""
-    columns = without_settings(next(iter(steps_of(runs))).columns)
+def series_names(source: Source, labels: Collection[str]) -> list[str]:
+    """Return the series of some points, as far as the first part of their steps shows them."""
+    assert source.steps_of is not None
+    examples = {run.label: run for run in source.finished if run.label in labels}
+    first = next(iter(source.steps_of(list(examples.values()) or source.finished[:1])), None)
+    columns = () if first is None else without_settings(first.columns)
     return [name for name in columns if name not in COLUMNS]
 
 
-@dataclass(frozen=True)
-class Courses:
-    """Reads steps with a column for each formula that a figure draws."""
+def is_named_like_a_time(name: str, source: Source) -> bool:
+    """Return whether a series may be a clock. `output.time.unit` can name one that has another name."""
+    is_named = source.time.unit in (name, name.rpartition(".")[2])
+    return is_named or any(words.fullmatch(name) for words in (LIKE_A_TIME, UNIT_OF_TIME))
 
-    steps_of: StepsOf
-    runs: Sequence[RunRecord]
-    """All finished runs, also those of the controls."""
-    formulas: Mapping[str, str]
-    """The formula of each column."""
-    controls: Mapping[str, str]
 
-    def __call__(self, runs: Sequence[RunRecord]) -> Iterator[pd.DataFrame]:
-        """Yield the steps of some runs, as `StepsOf` does."""
-        if not self.controls:
-            yield from self._computed(runs)
+def entries_over_time(
+    entries: Sequence[Entry], series: Sequence[str], source: Source, clock: str | None
+) -> tuple[Entry, ...]:
+    """Return the entries, and mark the formulas that use no result.
+
+    Raises:
+        UserError: A formula uses something else than series, numeric settings and the time.
+    """
+    found = []
+    for entry in entries:
+        operands = [n for n in formula_of(entry.name, series).operands if n != (clock or STEP)]
+        others = [name for name in operands if name not in series]
+        expect_known(
+            "series", [n for n in others if not is_numeric_setting(source.runs, n)], series
+        )
+        is_theory = operands == others and all(is_fixed_setting(n, source.runs) for n in others)
+        found.append(entry._replace(is_theory=is_theory))
+    return tuple(found)
+
+
+def courses_of(
+    source: Source, arrangement: Arrangement, names: Sequence[str], begin: int = 0
+) -> dict[str, FigureTable]:
+    """Return a table for each of some series that has two steps from the step `begin` on."""
+    subjects = [Subject(source, arrangement, (Entry(name, name),)) for name in names]
+    if not subjects:
+        return {}
+    every = replace(subjects[0], entries=tuple(each.entries[0] for each in subjects))
+    tables = TimeCourses(every, names, begin=begin).tables(subjects)
+    return {name: table for name, table in zip(names, tables, strict=True) if table is not None}
+
+
+class TimeCourses:
+    """Reads the runs of some entries once, for tables that each show some of these entries."""
+
+    def __init__(
+        self,
+        subject: Subject,
+        series: Sequence[str],
+        clock: str | None = None,
+        *,
+        begin: int = 0,
+        is_stacked: bool = False,
+    ) -> None:
+        """Find the steps from `begin` on, or the times. `series` are all series that the runs have."""
+        source = subject.source
+        assert source.steps_of is not None
+        self._subject = subject
+        self._clock = clock
+        self._begin = begin
+        self._is_stacked = is_stacked
+        self._has_bands = source.has_bands and not (is_stacked or subject.controls)
+        self._formulas = {entry.name: formula_of(entry.name, series) for entry in subject.entries}
+        self._operands = {
+            name: [each for each in formula.operands if each in series and each != clock]
+            for name, formula in self._formulas.items()
+        }
+        used = list(dict.fromkeys(each for own in self._operands.values() for each in own))
+        self._used = used or [clock or series[0]]  # a formula without series needs steps too
+        labels = {*subject.labels, *(subject.controls.labels if subject.controls else ())}
+        self._records = [run for run in source.finished if run.label in labels]
+        self._runs = AlignedRuns(source.steps_of, self._records, self._used, clock)
+
+    @property
+    def is_clock_right(self) -> bool:
+        """Whether the clock never falls, and it and the entries are more than one number of each run."""
+        runs = self._runs
+        names = [*filter(None, [self._clock]), *self._used]
+        return not runs.does_clock_fall and all(map(runs.has_steps, names))
+
+    def tables(self, subjects: Sequence[Subject]) -> list[FigureTable | None]:
+        """Return a table for each subject, or None if its entries have values at fewer than two steps.
+
+        Raises:
+            UserError: A series does not belong to the clock, or shares are negative.
+        """
+        self._expect_of_clock()
+        subject = self._subject
+        courses = {}
+        for own in subjects:
+            for entry, whole in zip(own.entries, self._grids(own), strict=True):
+                name = entry.name
+                grid = whole[whole >= self._begin] if self._begin else whole
+                if len(grid) > 1:
+                    courses[name] = self._course(name, grid)
+        theories = {entry.name for entry in subject.entries if entry.is_theory}
+        for name in theories & courses.keys():
+            add_theory(subject, courses[name], self._clock)
+        measured = [course for name, course in courses.items() if name not in theories]
+        if measured:
+            add_runs(subject, self._runs, measured, has_bands=self._has_bands)
+        return [
+            self._table(own, [courses[e.name] for e in own.entries])
+            if all(entry.name in courses for entry in own.entries)
+            else None
+            for own in subjects
+        ]
+
+    def _expect_of_clock(self) -> None:
+        """Check that each series has a row for each time. Those of a stepped model always have."""
+        clock = self._clock
+        if clock is None or any(run.horizon > 1 for run in self._records):
             return
-        labels = set(self.controls.values())
-        columns = list(self.formulas)
-        index = ["label", "seed", STEP]
-        parts = self._with_seeds([run for run in self.runs if run.label in labels])
-        divisors = pd.concat(steps.set_index(index)[columns] for steps in parts).replace(0, np.nan)
-        for steps in self._with_seeds(runs):
-            places = steps[index].assign(label=steps["label"].map(self.controls).astype(object))
-            own = divisors.reindex(pd.MultiIndex.from_frame(places))
-            ratios = {name: steps[name] / own[name].to_numpy() for name in columns}
-            yield steps.drop(columns="seed").assign(**ratios)
+        table = clock.rpartition(".")[0]
+        others = sorted(self._runs.of_other_length)
+        others = [name for name in others if not (table and name.rpartition(".")[0] == table)]
+        if others:
+            raise UserError(
+                f"x: {some(others)} has another length than {clock}, so the times of its values are "
+                "unknown. Return both as columns of one table, as in {'log': rows}, or use x: step"
+            )
 
-    def _with_seeds(self, runs: Sequence[RunRecord]) -> Iterator[pd.DataFrame]:
-        seeds = {run.run_id: str(run.pairing) for run in runs}
-        for steps in self._computed(runs):
-            yield steps.assign(seed=steps["run_id"].map(seeds).astype(object))
+    def _grids(self, subject: Subject) -> list[Values]:
+        """Return the grid of each entry. A formula without series has all steps of the others."""
+        own = [self._operands[entry.name] for entry in subject.entries]
+        grids = [self._runs.grid(names) for names in own if names]
+        every = np.unique(np.concatenate(grids)) if grids else self._runs.grid(self._used[:1])
+        return [
+            self._runs.grid(names) if names and not self._is_stacked else every for names in own
+        ]
 
-    def _computed(self, runs: Sequence[RunRecord]) -> Iterator[pd.DataFrame]:
-        by_id = {run.run_id: run for run in runs}
-        for every in self.steps_of(runs):
-            steps = every[every["run_id"].isin(by_id)]
-            series = [name for name in without_settings(steps.columns) if name not in COLUMNS]
-            columns = {
-                name: _column(formula_of(text, series), steps, series, by_id)
-                for name, text in self.formulas.items()
-                if name not in series
-            }
-            yield steps.assign(**columns)
+    def _course(self, name: str, grid: Values) -> Course:
+        notes: dict[str, None] = {}
+        if self._has_bands:  # percentiles need all runs of a point in memory
+            n_runs = pd.Series([run.label for run in self._records]).value_counts().max()
+            stride = math.ceil(n_runs * len(grid) / MAX_VALUES)
+            if stride > 1:
+                grid = np.union1d(grid[::stride], grid[-1:])
+                notes[f"one in {stride:,} steps is shown"] = None
+        sums = MarkSums(self._subject, len(grid))
+        return Course(self._formulas[name], self._operands[name], grid, sums, notes=notes)
+
+    def _table(self, subject: Subject, courses: Sequence[Course]) -> FigureTable | None:
+        source = subject.source
+        is_stacked = self._is_stacked
+        numbers = [self._numbers(course) for course in courses]
+        if is_stacked:
+            numbers = as_shares(subject, numbers, is_whole=False)
+        rows, is_thinned = _rows(subject, courses, numbers, is_stacked=is_stacked)
+        if rows[STEP][rows["value"].notna()].nunique() < 2:
+            return None
+        rows["place"] = rows[STEP] if self._clock else source.time.at(rows[STEP])
+        if self._clock is None:
+            rows[STEP] = rows[STEP].astype(int)
+        n_curves = len(subject.arrangement.first_cells) * len(subject.measured)
+        has_room = n_curves <= MAX_BANDS and not (is_stacked or subject.is_pooled.any())
+        has_intervals = has_room and bool(rows["low"].notna().any())
+        used = [name for course in courses for name in course.series]
+        is_total = any(source.meanings.of(name).is_count for name in used)
+        name = subject.axis_name + (" so far" if is_total else "")
+        values = rows["value"].to_numpy()
+        y_axis = number_axis(name, values, is_log="y" in subject.log, is_share=subject.is_share)
+        if y_axis.least == 0 and not all(course.is_never_negative for course in courses):
+            y_axis = replace(y_axis, least=-math.inf)
+        y_axis = replace(y_axis, has_zero=is_total and y_axis.scale == "linear")
+        across = source.time.unit
+        if self._clock is not None:
+            across = metric_label(self._clock, source.meanings.of(self._clock)).axis
+        sizes = np.array([size for course in courses for size in course.sizes])
+        on_marks = self._on_marks(has_intervals=has_intervals)
+        more = dict.fromkeys(note for course in courses for note in course.notes)
+        conditions = {
+            "each value lasts until the next event": self._clock is not None,
+            CARRIED: not self._runs.is_carried.isdisjoint(used),
+            THINNED: is_thinned,
+        }
+        more |= dict.fromkeys(note for note, holds in conditions.items() if holds)
+        return FigureTable(
+            "areas" if is_stacked else "courses",
+            rows,
+            subject.arrangement,
+            subject.entries,
+            replace(y_axis, name="share") if is_stacked else y_axis,
+            subject.heading,
+            subject.all_notes([on_marks, subject.on_apart("curve"), runs_per_point(sizes)], *more),
+            number_axis(across, rows["place"].to_numpy(float), is_log="x" in subject.log),
+            shows_intervals=has_intervals,
+            clock=self._clock,
+        )
+
+    def _numbers(self, course: Course) -> Numbers:
+        numbers = course.sums.numbers()
+        if "sd" not in numbers:
+            return numbers
+        source = self._subject.source
+        is_count = any(source.meanings.of(name).is_count for name in course.series)
+        is_binary = course.are_events and not (is_count or uses_no_randomness(source.runs))
+        sd = numbers.pop("sd")
+        low = sd  # reused, since a large figure has millions of these numbers
+        high = np.full_like(sd, np.nan)
+        for mark in np.flatnonzero(~self._subject.is_pooled):
+            samples = Samples(numbers["runs"][mark].astype(float), numbers["value"][mark], sd[mark])
+            low[mark], high[mark] = samples.ends(is_binary=is_binary)
+        return numbers | {"low": low, "high": high}
+
+    def _on_marks(self, *, has_intervals: bool) -> str:
+        found = self._subject.arrangement
+        is_pooled = self._subject.is_pooled.any()
+        mean = f"mean over {found.names(found.averaged)}" if is_pooled else "mean"
+        if self._is_stacked:
+            return f"shares of the {mean}"
+        if not self._has_bands:
+            return f"{mean} with 95 % interval" if has_intervals else mean
+        median = f"{mean} of each point's median" if is_pooled else "median"
+        return f"{median}, and the central 50 % and 95 % of the runs" if has_intervals else median
 
 
-def _column(
-    formula: Formula, steps: pd.DataFrame, series: Sequence[str], runs: Mapping[str, RunRecord]
-) -> pd.Series[float]:
-    operands = {}
-    for name in formula.operands:
-        if name in (*series, STEP):
-            operands[name] = steps[name].astype(float)
-        else:  # a setting, or a series that only other runs have
-            settings = {key: setting_of(run, name) for key, run in runs.items()}
-            numbers = {key: v for key, v in settings.items() if isinstance(v, int | float)}
-            operands[name] = steps["run_id"].map(numbers).astype(float)
-    if formula.only_operand is not None:
-        return operands[formula.only_operand]
+def _rows(
+    subject: Subject, courses: Sequence[Course], numbers: Sequence[Numbers], *, is_stacked: bool
+) -> tuple[pd.DataFrame, bool]:
+    """Return the rows of all curves, and whether any curve has been thinned."""
+    first_cells = subject.arrangement.first_cells
+    most = steps_per_curve(len(first_cells) * len(courses), MAX_STEPS, MAX_ROWS)
+    parts = []
+    is_thinned = False
+    for place, (course, own) in enumerate(zip(courses, numbers, strict=True)):
+        marks, is_neutral = theory_once(subject, subject.entries[place], own["value"])
+        kept = []
+        for mark in marks:
+            steps = _with_values(own["value"][mark])
+            together = numbers if is_stacked else [own]  # the layers of a stack need the same steps
+            curves = np.array([each["value"][mark, steps] for each in together])
+            kept.append(steps[extreme_steps(curves, most)])
+            is_thinned = is_thinned or len(kept[-1]) < len(steps)
+        of_rows = np.repeat(marks, list(map(len, kept)))
+        steps = np.concatenate(kept)
+        rows = subject.rows(first_cells[of_rows], place, is_neutral=is_neutral)
+        names = dict.fromkeys([*("value", "low", "high", "runs"), *own])
+        columns = {name: own[name][of_rows, steps] for name in names}
+        parts.append(rows.assign(step=course.grid[steps], **columns))
+    return pd.concat(parts, ignore_index=True).astype({"runs": int}), is_thinned
 
-    def value(*row: float) -> float:
-        try:
-            return formula.evaluate(dict(zip(operands, row, strict=True)).get)
-        except Undefined:
-            return math.nan
 
-    values = list(map(value, *(own.tolist() for own in operands.values()))) if operands else value()
-    return pd.Series(values, index=steps.index, dtype=float)
+def _with_values(values: Values) -> Codes:
+    """Return the places of a curve that have a value, and one place in each gap of the curve.
 
-
-def expect_series(texts: Sequence[str], series: Sequence[str], runs: Sequence[RunRecord]) -> None:
-    """Check that formulas use only series, numeric settings and the step.
-
-    Raises:
-        UserError: One uses something else.
+    The steps between the collections of a sparse series are no gaps.
     """
-    operands = (name for text in texts for name in formula_of(text, series).operands)
-    results = [name for name in operands if name != STEP and not is_numeric_setting(runs, name)]
-    expect_known("series", results, series)
-
-
-def over_steps(frame: Frame, courses: Courses, time: TimeConfig, title: str) -> alt.TopLevelMixin:
-    """Return the chart.
-
-    Raises:
-        UserError: No run has two steps.
-    """
-    table, notes = _means(frame, courses)
-    n_runs = runs_per_point(table["n"])
-    is_apart = bool(frame.roles.unbalanced)
-    is_averaged = bool(frame.roles.averaged) and not is_apart
-    if is_averaged:
-        table = _averaged(table, frame)
-    table[STEP] = time.at(table[STEP])
-    x = number_axis(STEP, time.unit, table[STEP], is_log="x" in frame.figure.log)
-    x["scale"] = x["scale"] | {"padding": 0}
-    x["axis"] = {"grid": False}
-    note = f"mean over {some(frame.roles.averaged)}" if is_averaged else "mean"
-    if frame.figure.kind == "shares":
-        return _stacked(
-            frame, table, x, title, "; ".join([f"shares of the {note}", n_runs, *notes])
-        )
-    first = next(iter(frame.names))
-    axis = (
-        "value"
-        if len(frame.names) > 1
-        else metric_label(first, meanings_of(frame.runs).of(first)).axis
-    )
-    axis = "ratio to the control" if frame.figure.relative_to else axis
-    y = number_axis("mean", axis, table["mean"], is_log="y" in frame.figure.log)
-    styles = frame.styles() | ({} if is_averaged else {"detail": {"field": "label"}})
-    layers = [layer({"type": "line"}, x=x, y=y, **styles)]
-    n_curves = 0 if is_averaged else len(table[["label", ENTRY]].drop_duplicates())
-    if 0 < n_curves <= MAX_BANDS and table["low"].notna().any():
-        if y["scale"]["type"] == "log":
-            table["low"] = table["low"].clip(lower=table["mean"].min() / 2)
-        band = {"type": "area", "opacity": min(0.18, 0.6 / n_curves)}
-        own = {"color": styles["color"], "detail": [{"field": "label"}, {"field": ENTRY}]}
-        layers.insert(0, layer(band, x=x, y=y | {"field": "low"}, y2={"field": "high"}, **own))
-        note += " with 95 % interval"
-    if is_apart:
-        note += f"; a curve for each {' and '.join(frame.roles.averaged)}"
-    return frame.chart(layers, table, title, "; ".join([note, n_runs, *notes]))
-
-
-def _means(frame: Frame, courses: Courses) -> tuple[pd.DataFrame, list[str]]:
-    """Return a row for each cell, series and step, and the notes on these means."""
-    cells = frame.cells
-    labels = set(cells["label"])
-    runs = [run for run in frame.runs if run.state == State.FINISHED and run.label in labels]
-    most = max(20, min(MAX_X_VALUES, MAX_VALUES // (len(cells) * len(frame.names))))
-    found = point_curves(courses, runs, lambda _: list(frame.names), MAX_DRAWN, most)
-    meanings = meanings_of(runs)
-    tables = []
-    for name, curves in found.items():
-        parts = (
-            pd.DataFrame({"label": x, STEP: c.steps, "mean": c.mean, "sd": c.sd, "n": c.n})
-            for x, c in curves.items()
-        )
-        means = with_intervals(
-            pd.concat(parts, ignore_index=True).astype({"n": int}),
-            meanings.of(name),
-            is_binary=all(curve.are_events for curve in curves.values()),
-            is_never_negative=all(curve.is_never_negative for curve in curves.values()),
-        )
-        tables.append(means.assign(**{ENTRY: printable(frame.names[name])}))
-    if not tables or pd.concat(tables).dropna(subset="mean")[STEP].nunique() < 2:
-        raise UserError("x: step needs a series with values at two steps or more")
-    every = [curve for curves in found.values() for curve in curves.values()]
-    notes = span_notes(max(curve.width for curve in every))
-    if any(curve.is_carried for curve in every):
-        notes.append(CARRIED)
-    return cells.merge(pd.concat(tables), on="label"), notes
-
-
-def _averaged(table: pd.DataFrame, frame: Frame) -> pd.DataFrame:
-    """Return the mean of the cells' means, at the steps at which all cells of a curve have one."""
-    keys = ["all", *frame.keys]
-    sizes = frame.cells.assign(all=0).groupby(keys).size().rename("cells").reset_index()
-    groups = table.assign(all=0).groupby([*keys, ENTRY, STEP], sort=False)["mean"]
-    means = groups.agg(["mean", "count"]).reset_index().merge(sizes, on=keys)
-    return means.assign(mean=means["mean"].where(means["count"] == means["cells"]))
-
-
-def _stacked(
-    frame: Frame, table: pd.DataFrame, x: dict[str, object], title: str, note: str
-) -> alt.TopLevelMixin:
-    totals = table.groupby([*frame.keys, STEP])["mean"].transform("sum")
-    places = {printable(words): place for place, words in enumerate(frame.names.values())}
-    table = table.assign(share=table["mean"] / totals, place=table[ENTRY].map(places))
-    y = {"field": "share", "type": "quantitative", "title": "share", "scale": {"domain": [0, 1]}}
-    colours = frame.entries(PALETTE)
-    colours["legend"] |= {"symbolType": "square", "symbolSize": 100}
-    area = layer({"type": "area"}, x=x, y=y, color=colours, order={"field": "place"})
-    return frame.chart([area], table, title, note)
+    places = np.flatnonzero(~np.isnan(values))
+    if len(places) < 2 or len(places) == len(values):
+        return places
+    distances = np.diff(places)
+    is_gap = (distances > 1) & (distances > np.median(distances))
+    return np.union1d(places, places[:-1][is_gap] + 1)

@@ -1,35 +1,77 @@
-"""Give each run the values that a figure draws, and say in words what these are."""
+"""Resolve the entries of `y`, give each run their values, and say in words what these are."""
 
 from __future__ import annotations
 
-import statistics
+import math
 from collections.abc import Container, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+import numpy as np
+import pandas as pd
+
 from quorumlab.sim_core.analysis.categories import category_names, shares_of_category
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting, with_formulas
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.analysis.state_counts import count_names
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.metrics.arithmetic import Formula, FormulaError, parse_formula
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.findings.figures.axes import drawable
+from quorumlab.sim_core.findings.figures.table import Entry
+from quorumlab.sim_core.metrics.arithmetic import Formula, FormulaError, Undefined, parse_formula
+from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
 
 
-def entries_of(name: str, runs: Sequence[RunRecord]) -> list[str]:
-    """Return the shares of a category, or the counts of a state of agents. Other names have none."""
+def entries_of(name: str, runs: Sequence[RunRecord]) -> list[Entry]:
+    """Return the entries of a `y`. A category or a state of agents stands for all its values."""
     if name in category_names(runs):
-        return shares_of_category(runs, name)
-    counts = count_names(runs)
-    return [each for each in metric_names(runs) if each in counts and each.startswith(f"{name}.")]
+        names = shares_of_category(runs, name)
+    else:
+        counts = count_names(runs)
+        names = [n for n in metric_names(runs) if n in counts and n.startswith(f"{name}.")]
+    return [Entry(each, each[len(name) + 1 :]) for each in names] or [Entry(name, name)]
 
 
-def formula_of(text: str, known: Sequence[str]) -> Formula:
-    """Return the formula of a `y`. A known name is taken whole, whatever its signs.
+def category_of(entries: Sequence[Entry], runs: Sequence[RunRecord]) -> str | None:
+    """Return the category of which all entries are shares, such as `winner` for `winner=red`."""
+    for name in category_names(runs):
+        if all(e.name.startswith(f"{name}=") and e.name[len(name) + 1 :][:1] != "=" for e in entries):  # fmt: skip
+            return name
+    return None
+
+
+def with_rest(
+    runs: Sequence[RunRecord], entries: Sequence[Entry], category: str, labels: Container[str]
+) -> tuple[Sequence[RunRecord], list[Entry]]:
+    """Return the runs and the entries with the shares of the runs that have none of the entries' values.
+
+    Without them, one win in ten games would fill half of a bar whose other games had no winner.
+    """
+    is_complete = {*shares_of_category(runs, category)} <= {entry.name for entry in entries}
+    taken = {entry.words for entry in entries}
+    words = ["a number", "no value"] if is_complete else ["other"]
+    rest = [Entry(f"{category} is {w}", f"({w})" if w in taken else w, is_rest=True) for w in words]
+
+    def shares(run: RunRecord) -> dict[str, float | None]:
+        named = [run.metrics.get(entry.name) for entry in entries]
+        if None in named:  # the run has failed, or has not kept its string
+            return {entry.name: None for entry in rest} if run.metrics else {}
+        is_number = is_complete and run.metrics.get(category) is not None
+        own = rest[0] if is_number else rest[-1]
+        return {entry.name: float(entry is own and not any(named)) for entry in rest}
+
+    found = with_metrics(runs, shares)
+    drawn = [run for run in found if run.label in labels]
+    return found, [*entries, *(e for e in rest if any(run.metrics.get(e.name) for run in drawn))]
+
+
+def formula_of(text: str, known: Container[str]) -> Formula:
+    """Return the formula of a `y`. A known name is taken whole, whatever its characters.
 
     Raises:
         UserError: It cannot be read.
@@ -38,6 +80,24 @@ def formula_of(text: str, known: Sequence[str]) -> Formula:
         return Formula(text, (text,)) if text in known else parse_formula(text)
     except FormulaError as error:
         raise UserError(f"cannot read {text!r}: {error}") from error
+
+
+def evaluated(formula: Formula, operands: Mapping[str, Values], shape: tuple[int, ...]) -> Values:
+    """Return a formula's value for arrays of operands that broadcast to a shape, or NaN where it has none."""
+    if formula.only_operand is not None:
+        return np.broadcast_to(operands[formula.only_operand], shape)
+
+    def value(*row: float) -> float:
+        try:
+            return formula.evaluate(dict(zip(operands, row, strict=True)).get)
+        except Undefined:
+            return math.nan
+
+    if not operands:
+        return np.full(shape, value())
+    columns = np.broadcast_arrays(*operands.values())
+    values = np.fromiter(map(value, *(own.ravel().tolist() for own in columns)), float)
+    return np.broadcast_to(values.reshape(columns[0].shape), shape)
 
 
 def with_values(
@@ -52,6 +112,8 @@ def with_values(
         runs = with_expressions(ledger, runs, names)
     known = metric_names(runs)
     formulas = {name: formula_of(name, known) for name in names if name not in known}
+    if not formulas:
+        return runs
     operands = [operand for formula in formulas.values() for operand in formula.operands]
     results = [name for name in operands if not is_numeric_setting(runs, name)]
     if ledger is not None:
@@ -61,46 +123,26 @@ def with_values(
     return with_formulas(runs, formulas)
 
 
+def is_fixed_setting(name: str, runs: Sequence[RunRecord]) -> bool:
+    """Return whether a name is a numeric setting that all runs of a point share. A drawn one is not."""
+    drawn = {key for run in runs[:1] for key in run.drawn or ()}
+    return is_numeric_setting(runs, name) and not overlap([name, f"parameters.{name}"], drawn)
+
+
 def is_theory(name: str, runs: Sequence[RunRecord]) -> bool:
     """Return whether a name, which the runs do not have yet, is a formula of the parameters alone."""
     known = metric_names(runs)
+    if name in known or any(name.startswith(f"{each}=") for each in category_names(runs)):
+        return False
     operands = formula_of(name, known).operands
-    return all(each not in known and is_numeric_setting(runs, each) for each in operands)
+    return all(each not in known and is_fixed_setting(each, runs) for each in operands)
 
 
-def relative(
-    runs: Sequence[RunRecord], names: Mapping[str, str], controls: Mapping[str, str]
-) -> tuple[list[RunRecord], bool]:
-    """Return the runs with ratios to their controls, and whether the runs were paired by seed.
-
-    Args:
-        runs: The runs, also those of the controls.
-        names: The name of each ratio, by its metric.
-        controls: The label of the control, by label.
-    """
-    finished = [run for run in runs if run.state == State.FINISHED]
-    by_seed = {(run.label, run.pairing): run.metrics for run in finished}
-    compared = [run for run in finished if controls.get(run.label, run.label) != run.label]
-    are_paired = not compared or any((controls[r.label], r.pairing) in by_seed for r in compared)
-    values: dict[tuple[str, str], list[float]] = {}
-    for run in () if are_paired else finished:
-        for metric in names:
-            value = run.metrics.get(metric)
-            if value is not None:
-                values.setdefault((run.label, metric), []).append(value)
-    means = {key: statistics.fmean(own) for key, own in values.items()}
-
-    def ratio(run: RunRecord, metric: str) -> float | None:
-        control = controls[run.label]
-        value = run.metrics.get(metric)
-        of_control = means.get((control, metric))
-        if are_paired:
-            of_control = by_seed.get((control, run.pairing), {}).get(metric)
-        return value / of_control if of_control and value is not None else None
-
-    own = (run for run in runs if run.label in controls)
-    found = with_metrics(own, lambda run: {new: ratio(run, old) for old, new in names.items()})
-    return found, are_paired
+def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
+    """Return the columns `label` and `value`, with a row per run, or per measurement that runs share."""
+    runs = per_measurement(runs, metric)
+    values = np.array([run.metrics.get(metric) for run in runs], dtype=float)
+    return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
 
 
 def what_it_is(name: str, runs: Sequence[RunRecord], series: Container[str]) -> str:

@@ -12,8 +12,8 @@ from quorumlab.sim_core.findings.charts.theme import (
     GREEN,
     GREY,
     ORANGE,
-    metric_label,
 )
+from quorumlab.sim_core.findings.figures.axes import metric_label
 from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.methods.search.trials import best_so_far
 

@@ -27,7 +27,8 @@ def test_postgresql_gives_the_same_answers(postgres: Postgres, tmp_path: Path) -
         runs = run_table(other, NAME)
         assert run_table(one, NAME).drop(columns="seconds").equals(runs.drop(columns="seconds"))
         assert newest_step(one, NAME) == newest_step(other, NAME)
-        assert metric_curves(one, NAME, "tp", 500).equals(metric_curves(other, NAME, "tp", 500))
+        ours, theirs = (metric_curves(each, NAME, "tp")[0].to_frame() for each in (one, other))
+        assert ours.equals(theirs)
         ids = [run_table(ledger, NAME)["id"].tolist()[0] for ledger in (one, other)]
         for question, arguments in ((proposals, (0, 100)), (votes, (0, 0, 30))):
             first, second = (

@@ -185,7 +185,7 @@ def test_load_and_dashboard(name, workspace):
     assert results.runs["length"].tolist() == [4] * 4
     with open_ledger(workspace) as ledger:
         assert series in step_metric_names(ledger, name)
-        assert sorted(metric_curves(ledger, name, series, 100)["mean"]) == [8] * 4 + [12] * 4
+        assert sorted(metric_curves(ledger, name, series)[0].rows["value"]) == [8] * 4 + [12] * 4
 
 
 def test_sensitivity(name):

@@ -1,5 +1,7 @@
 """A study's figures and the command `plot`, from a model to their files."""
 
+import subprocess
+import sys
 from pathlib import Path
 
 import pandas as pd
@@ -40,6 +42,9 @@ def pictures(name):
 def test_study_draws_its_figures_and_no_others():
     assert pictures("town") == {"peaks", "course"}
     results = quorumlab.load("town")
+    peaks = pd.read_csv(results.folder / "plots/peaks.csv")
+    assert peaks["value"].tolist() == (3 * peaks["beta"] * peaks["size"]).tolist()
+    assert len(pd.read_csv(results.folder / "plots/course.csv")) == 3 * 4
     assert results.plot("course").data.groupby("step")["mean"].max().tolist() == [0, 30, 60, 90]
     assert "where size is 10" in (results.folder / "report.html").read_text()
     assert results.plot(x="beta", y="end").data.query("entry == 'a'")["share"].tolist() == [0, 1, 0]
@@ -84,6 +89,7 @@ def test_reproduce_draws_the_figures_again(tmp_path):
 
 def test_command_writes_the_format_of_the_suffix_and_replaces_no_file_unasked():
     starts = {"png": b"\x89PNG", "svg": b"<svg", "pdf": b"%PDF", "html": b"<!doctype"}
+    starts["csv"] = b"beta,outcome,value,low,high,runs\n1,max(ill),45.0,,,"
     for suffix, start in starts.items():
         done = call("plot", "town", "--x", "beta", "--y", "max(ill)", "-o", f"a.{suffix}")
         assert Path(f"a.{suffix}").read_bytes().startswith(start), done
@@ -99,3 +105,40 @@ def test_command_draws_another_programs_table():
     words = ("--point", "a,b", "--x", "a", "--y", "hits / tries", "--where", "b=4", "-o", "t.html")
     assert call("plot", "t.csv", *words).code == 0
     assert '"mean":4.25' in Path("t.html").read_text()
+
+
+@pytest.mark.parametrize(
+    ("columns", "words"),
+    [
+        (["birth-rate", "rule", "seed"], ["--color", "rule"]),
+        (["birth-rate", "rule", "seed"], ["--facet", "rule"]),
+        (["birth-rate", "rule", "seed"], ["--color", "rule", "--point", "rule"]),
+        (["birth-rate", "rule"], ["--color", "rule"]),
+    ],
+)
+def test_columns_that_a_figure_names_are_settings(columns, words):
+    levels = {"birth-rate": [1, 2, 3, 4, 5], "rule": [10, 20], "seed": [0, 1]}
+    table = pd.MultiIndex.from_product([levels[name] for name in columns], names=columns).to_frame()
+    table["herd-size"] = table["birth-rate"] * table["rule"] + table.get("seed", 0)
+    table.to_csv("herd.csv", index=False)
+    done = call("plot", "herd.csv", "--x", "birth-rate", "--y", "herd-size", *words, "-o", "f.csv")
+    assert done.code == 0, done
+    found = pd.read_csv("f.csv")
+    expected = found["birth-rate"] * found["rule"] + 0.5 * ("seed" in columns)
+    assert (len(found), found["value"].tolist()) == (10, expected.tolist())
+
+
+def test_result_of_a_table_can_be_on_the_horizontal_axis():
+    rows = [
+        (rule, seed, k + seed / 7, 2 * k) for k, rule in enumerate("abc") for seed in (0, 7, 14)
+    ]
+    pd.DataFrame(rows, columns=["rule", "seed", "use", "wait"]).to_csv("u.csv", index=False)
+    assert call("plot", "u.csv", "--x", "use", "--y", "wait", "-o", "f.csv").code == 0
+    assert pd.read_csv("f.csv")[["x", "value"]].to_numpy().tolist() == [[1, 0], [2, 2], [3, 4]]
+
+
+def test_tables_need_no_library_for_drawing():
+    code = (
+        "import sys, quorumlab.sim_core.findings.figures.tabulate; print('altair' in sys.modules)"
+    )
+    assert subprocess.check_output([sys.executable, "-c", code], text=True).strip() == "False"

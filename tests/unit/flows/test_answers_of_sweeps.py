@@ -15,8 +15,10 @@ from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.charts.of_table import draw
 from quorumlab.sim_core.findings.charts.theme import render_chart
-from quorumlab.sim_core.findings.figures.draw import Source, draw
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.findings import altair_of
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.tasks.prefect.artifacts import inline_figure
@@ -47,7 +49,7 @@ def screen(found):
 
 
 def texts_in(chart):
-    return re.findall(r"<t(?:ext|span)[^>]*>([^<]+)<", render_chart("c", chart).svg)
+    return re.findall(r"<t(?:ext|span)[^>]*>([^<]+)<", render_chart("c", altair_of(chart)).svg)
 
 
 def jump(x, replicate):
@@ -241,7 +243,7 @@ def test_first_figure_has_six_panels_and_a_dictionary_shares_one():
 @pytest.mark.parametrize(("levels", "has_line"), [([1, 2, 3, 4, 5], True), ("uvwxy", False)])
 def test_only_numbers_are_joined_by_a_line(levels, has_line):
     *_, chart = first_figure(lambda k, a: levels.index(a) + k, grid(a=levels))
-    assert ('class="mark-line' in render_chart("c", chart).svg) == has_line
+    assert ('class="mark-line' in render_chart("c", chart.chart).svg) == has_line
 
 
 def test_powers_of_ten_get_a_logarithmic_axis():

@@ -128,18 +128,15 @@ def test_progress_is_that_of_the_ledger(ledger: Ledger) -> None:
 
 
 def test_curves_are_means_of_the_rows(ledger: Ledger, finished: Path) -> None:
-    found = metric_curves(ledger, NAME, "tp", 10_000).set_index(["point", "step"])
+    (table,) = metric_curves(ledger, NAME, "tp")
+    found = table.to_frame().set_index(["point", "step"])
     assert len(found) == 4 * 30
     ((mean,),) = sql(
         finished,
         "SELECT avg(m.tp) FROM metrics m JOIN experimentrun e ON e.run = m.run "
         f"WHERE e.experiment = '{NAME}' AND e.point = 0 AND m.step = 17",
     )
-    assert found.loc[("few", 17), "mean"] == pytest.approx(mean)
-    assert len(metric_curves(ledger, NAME, "tp", 100)) <= 100
-    spans = metric_curves(ledger, NAME, "tp", 4 * 10)
-    assert spans["step"].tolist() == list(range(1, 30, 3)) * 4
-    assert spans["mean"].tolist() == pytest.approx(found["mean"].to_numpy().reshape(-1, 3).mean(1))
+    assert found.loc[("few", 17), "value"] == pytest.approx(mean)
 
 
 def test_history_of_a_proposal_has_its_votes_and_its_decision(

@@ -20,8 +20,8 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 import numpy as np
@@ -49,7 +49,8 @@ class Layout:
     """The cells of a sweep. Each has a point, and a value of every factor."""
 
     labels: tuple[str, ...]
-    """The point of each cell. A point that lacks a factor has a cell for each of that factor's values."""
+    """The point of each cell. A point that lacks a factor has a cell for each of that factor's values.
+    A point that two parts derive differently has a cell for each of them."""
     factors: tuple[Factor, ...]
     is_grid: bool
     has_own_names: bool
@@ -58,6 +59,8 @@ class Layout:
     """Numbers that vary in step with a factor, so that their effects cannot be told from the factor's."""
     controls: tuple[str, ...] = ()
     """Points beside a sample, which have no cell. A regression would bend towards them."""
+    parts: tuple[tuple[str, ...], ...] = field(default=(), compare=False)
+    """The parts of the study that have each cell. Empty if the layout was not made from points."""
 
     @cached_property
     def codes(self) -> Codes:
@@ -116,11 +119,11 @@ class Layout:
 
 def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Layout | None:
     """Return the layout of points, or None if they cannot tell their factors apart."""
-    labels = [point.label for point in points]
     has_parts = any(point.parts for point in points)
-    given = with_formulas(points)
+    given = with_formulas(list(_as_each_part_has_them(points)))
     if _identify(varying_factors(given)):
         points = given
+    labels = [point.label for point in points]
     swept = [f for f in varying_factors(points) if not has_parts and _is_in_labels(f, labels)]
     # The values that are derived from swept ones are no factors of their own.
     factors = swept if _identify(swept) else factors_of(points, keeps_groups=True)
@@ -133,8 +136,15 @@ def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Lay
         return None
     are_numbered = all(re.fullmatch(r"p\d+", label) for label in labels)
     has_own_names = not (swept or has_parts or are_numbered)
-    cells, filled = _with_absent_values(labels, factors)
-    grid = Layout(tuple(cells), tuple(filled), True, has_own_names, companions)
+    cells, filled = _with_absent_values(factors)
+    grid = Layout(
+        tuple(labels[place] for place in cells),
+        tuple(filled),
+        True,
+        has_own_names,
+        companions,
+        parts=tuple(points[place].parts for place in cells),
+    )
     is_few = len(labels) < FEWEST_SCATTERED
     if len(factors) == 1:
         is_grid = is_few or not is_sampled or len(filled[0].levels) < len(cells)
@@ -146,9 +156,35 @@ def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Lay
     sample = [point for point in points if point.label not in controls]
     if controls and (layout := layout_of(sample, is_sampled=is_sampled)):
         return replace(layout, controls=(*controls, *layout.controls))
-    return (
-        None if is_few else Layout(tuple(labels), tuple(factors), False, has_own_names, companions)
-    )
+    if is_few:
+        return None
+    parts = tuple(point.parts for point in points)
+    return Layout(tuple(labels), tuple(factors), False, has_own_names, companions, parts=parts)
+
+
+def _as_each_part_has_them(points: Sequence[PointResult]) -> Iterator[PointResult]:
+    """Yield the points, and a shared point once for each set of formulas that its parts use.
+
+    For example, one part has `p = 10 / n` and another `p = 0.1`. They share the point with `n = 100`,
+    which lies on the lines of both. That point records only the formulas of its first part, so those
+    of the other part are taken from the points that it has alone.
+    """
+    formulas: dict[str, set[tuple[tuple[str, str], ...]]] = {}
+    for point in points:
+        if len(point.parts) == 1:
+            formulas.setdefault(point.parts[0], set()).add(tuple(point.derived))
+    for point in points:
+        variants: dict[tuple[tuple[str, str], ...], list[str]] = {}
+        for part in point.parts if len(point.parts) > 1 else ():
+            if len(formulas.get(part, ())) == 1:
+                variants.setdefault(next(iter(formulas[part])), []).append(part)
+        if not variants:
+            yield point
+            continue
+        others = [part for part in point.parts if len(formulas.get(part, ())) != 1]
+        variants.get(tuple(point.derived), next(iter(variants.values()))).extend(others)
+        for derived, parts in variants.items():
+            yield replace(point, parts=tuple(parts), derived=derived)
 
 
 def _controls(labels: Sequence[str], factors: Sequence[Factor]) -> list[str]:
@@ -196,11 +232,13 @@ def _is_in_labels(factor: Factor, labels: Sequence[str]) -> bool:
     )
 
 
-def _with_absent_values(
-    labels: Sequence[str], factors: Sequence[Factor]
-) -> tuple[list[str], list[Factor]]:
-    """Repeat a point for all values of a setting that it does not have, such as the share of no adversary."""
-    cells = list(zip(labels, zip(*(factor.values for factor in factors), strict=True), strict=True))
+def _with_absent_values(factors: Sequence[Factor]) -> tuple[list[int], list[Factor]]:
+    """Repeat a point for all values of a setting that it does not have, such as the share of no adversary.
+
+    Returns:
+        The index of each cell's point, and the factors with a value for each cell.
+    """
+    cells = list(enumerate(zip(*(factor.values for factor in factors), strict=True)))
     for axis, factor in enumerate(factors):
         levels = [level for level in factor.levels if level is not None]
         if len(levels) == len(factor.levels) or not 1 < len(levels) <= FEWEST_SCATTERED:
@@ -208,10 +246,10 @@ def _with_absent_values(
         others = Counter(row[:axis] + row[axis + 1 :] for _, row in cells)
         if all(others[row[:axis] + row[axis + 1 :]] == 1 for _, row in cells if row[axis] is None):
             cells = [
-                (label, (*row[:axis], level, *row[axis + 1 :]))
-                for label, row in cells
+                (place, (*row[:axis], level, *row[axis + 1 :]))
+                for place, row in cells
                 for level in (levels if row[axis] is None else [row[axis]])
             ]
     columns = zip(*(row for _, row in cells), strict=True)
     filled = [Factor(f.name, values) for f, values in zip(factors, columns, strict=True)]
-    return [label for label, _ in cells], filled
+    return [place for place, _ in cells], filled

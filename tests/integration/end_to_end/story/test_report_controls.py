@@ -2,22 +2,27 @@
 
 import re
 import shlex
+from xml.etree import ElementTree
 
 import numpy as np
+import pandas as pd
 import pytest
 from playwright.sync_api import expect
 
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.findings.charts.gallery import render
+from quorumlab.sim_core.findings.charts.of_table import Placement, draw
+from quorumlab.sim_core.findings.charts.theme import render_chart
 from quorumlab.sim_core.findings.charts.views import View
-from quorumlab.sim_core.findings.figures.draw import Source, draw
+from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.tasks.report.page import ReportData, write_report
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 
 METRIC, FACTOR, VALUE = '</script><b>wait</b> "a.b[0]"', "it's \\ <i>", "<img src=x> $x"
 REMEMBER = """() => { const embed = vegaEmbed; window.vegaEmbed = (place, { data, ...spec }, options) => {
-    window.drawn = JSON.parse(JSON.stringify(spec)); return embed(place, { data, ...spec }, options) } }"""
+    window.drawn = JSON.parse(JSON.stringify(spec)); window.rows = data.values;
+    return embed(place, { data, ...spec }, options) } }"""
 
 
 @pytest.fixture
@@ -50,6 +55,73 @@ def choose(page, **choices):
     expect(page.locator("#view")).to_have_attribute("aria-busy", "false", timeout=30_000)
 
 
+def specification(found, view):
+    return Placement(found.views().table(view)).specification()
+
+
+def marks_in(svg):
+    """Return the outline and the place of each mark, and all words."""
+    root = ElementTree.fromstring(svg)
+    layers = [each for each in root.iter() if "role-mark" in each.get("class", "")]
+    shapes = (f"{mark.get('d')} {mark.get('transform')}" for layer in layers for mark in layer)
+    rounded = [
+        re.sub(r"-?\d+\.?\d*(e-\d+)?", lambda n: f"{float(n[0]) + 0.05:.0f}", s) for s in shapes
+    ]
+    return sorted(rounded), sorted(root.itertext())
+
+
+SAMPLE = np.random.default_rng(4).random((40, 3)).round(3).tolist()
+STUDIES = {
+    "grid": grid(a=[1, 2, 3], b=[1, 2], c=["u", "v"]),
+    "gap and control": grid(a=[1, 2, 3], b=[1, 2], c=["u", "v"])[3:] + grid(a=[0], b=[1], c=["w"]),
+    "around a base": grid(a=[1, 2, 3], b=[1], c=["u"])
+    + grid(a=[2], b=[2, 3], c=["u"])
+    + grid(a=[2], b=[1], c=["v"]),
+    "sample": [{"a": a, "b": b, "c": "uv"[c > 0.5]} for a, b, c in SAMPLE],
+}
+
+
+@pytest.mark.parametrize("study", STUDIES)
+def test_explorer_draws_the_table_of_each_view(page, opened, study):
+    rng = np.random.default_rng(2)
+
+    def model(k, a, b, c):
+        fails = (a, b, c) == (3, 2, "v") or (k, a) == (0, 2)
+        return None if fails else 10 * a + 7 * b + 20 * (c == "v") + rng.random()
+
+    found, _ = opened(runs_of(model, STUDIES[study], 4))
+    views = found.views()
+    page.evaluate(REMEMBER)
+    kind = "curves" if views.layout.is_grid else "scatter"
+    for roles in ["a", "c", "ba", "ac", "acb", "a-cb"]:
+        x, color, *panels = [
+            None if r == "-" else views.layout.axis(r) for r in roles.ljust(2, "-")
+        ]
+        if any(len(views.layout.factors[k].levels) > 12 for k in panels):
+            continue
+        names = [name.replace("-", "none") for name in roles.ljust(4, "-")]
+        choose(page, columns="none", color="none")
+        choose(page, **dict(zip(("x", "color", "columns", "rows"), names, strict=True)))
+        table = views.table(View("y", kind, x, color, tuple(panels)))
+        expected = table.to_frame()
+        rows = pd.DataFrame(page.evaluate("rows")).astype({"mean": float})
+        for k in table.factors:
+            factor = views.layout.factors[k]
+            expected[f"t{k}"] = list(map(factor.text, expected[factor.name]))
+        both = expected.merge(rows, on=[f"t{k}" for k in table.factors], how="outer")
+        assert len(both) == len(rows) == len(expected)
+        assert both["mean"].tolist() == pytest.approx(both["value"].tolist(), nan_ok=True)
+        assert both["n"].tolist() == both["runs_x"].tolist()
+        # Where points are left out, the page keeps the axes and the notes of all points.
+        if table.arrangement.layout is views.layout:
+            drawn = page.locator("#view svg").evaluate(
+                "svg => new XMLSerializer().serializeToString(svg)"
+            )
+            assert marks_in(drawn) == marks_in(render_chart("c", Placement(table).chart()).svg), (
+                roles
+            )
+
+
 def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
     def model(k, **point):
         return {"size": 10 * point["a"] + k, METRIC: 100 * point[FACTOR] + point["a"] + k}
@@ -59,13 +131,13 @@ def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
     found, _ = opened(runs)
     page.evaluate(REMEMBER)
     choose(page, metric=METRIC, x=FACTOR, color="rule", columns="none")
-    assert page.evaluate("drawn") == found.views().specification(View(METRIC, "curves", 1, 2))
+    assert page.evaluate("drawn") == specification(found, View(METRIC, "curves", 1, 2))
     assert {FACTOR, VALUE, METRIC, "0.25"} <= {*page.locator("#view text").all_text_contents()}
     page.locator("#view .mark-symbol.role-mark path").last.hover(force=True)
     expect(page.get_by_role("tooltip")).to_contain_text(f"mean {METRIC}: 78", timeout=5_000)
     page.check("[name=map]")
     choose(page, columns="a")
-    assert page.evaluate("drawn") == found.views().specification(View(METRIC, "map", 1, 2, (0,)))
+    assert page.evaluate("drawn") == specification(found, View(METRIC, "map", 1, 2, (0,)))
     words = shlex.split(page.locator("#command code").inner_text())
     assert words[3:] == [
         "--x",
@@ -80,7 +152,7 @@ def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
         "heatmap",
     ]
     figure = Figure(x=FACTOR, y=METRIC, color="rule", facet="a", kind="heatmap")
-    of_command = draw(figure, Source(runs, found.comparison.sweep)).to_dict(validate=False)
+    of_command = draw(figure, Source(runs, found.comparison.sweep)).chart.to_dict(validate=False)
     assert {key: of_command[key] for key in ("facet", "spec", "transform")} == {
         key: page.evaluate("drawn")[key] for key in ("facet", "spec", "transform")
     }

@@ -11,7 +11,6 @@ import pytest
 from quorumlab.flows.python.api import load
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.analysis.comparison.cautions import resource_cautions
-from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
@@ -141,10 +140,9 @@ def test_the_network_has_expressions_and_checks_them_before_it_runs(tmp_path):
 def test_curves_do_not_average_the_survivors_only(tmp_path, monkeypatch):
     install(monkeypatch, lambda _, n: wave(2 + 2 * n, n))
     findings = run_inline(tmp_path, *scripted(steps=10, replicates=2)).findings
-    curves = point_curves(lambda _: [findings.steps], findings.records, list, 1e9)
-    (curve,) = curves["ill"].values()
-    assert curve.mean.tolist() == [1, 2, 2, 2.5, 2, 1.5, 1]
-    assert curve.is_carried
+    chart = load("e", workspace=tmp_path).plot(x="step", y="ill")
+    assert chart.data["mean"].tolist() == [1, 2, 2, 2.5, 2, 1.5, 1]
+    assert "runs that stopped early keep their final value" in chart.title["subtitle"]
     assert (len(findings.steps), findings.steps["ill"].count()) == (20, 3 + 7)
 
 

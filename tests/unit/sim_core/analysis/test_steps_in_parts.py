@@ -9,7 +9,7 @@ from pandas.testing import assert_frame_equal
 
 from quorumlab import load
 from quorumlab.sim_core.analysis import frames, running_sums, steps_file
-from quorumlab.sim_core.analysis.curves import point_curves
+from quorumlab.sim_core.analysis.curves import short_curves, sum_groups
 from quorumlab.sim_core.analysis.steps_file import read_steps, write_steps
 from quorumlab.sim_core.model_interface.simulation import Progress
 from tests.support.commands.inline import run_inline
@@ -31,7 +31,10 @@ def curves(series, name="y", most=100, **changes):
         for n, values in enumerate(own)
     ]
     tables = [frame(run, **{name: values}) for run, values in runs]
-    return point_curves(lambda _: tables, [run for run, _ in runs], list, 1e150, most)[name]
+    groups = [[run for run, _ in runs if run.label == label] for label in series]
+    sums = {k: own.series[name] for k, own in sum_groups(lambda _: tables, groups, list, 1e150)}
+    found = short_curves(lambda _: tables, groups, [(name, sums)], most, 1e150)
+    return {label: found[name, k] for k, label in enumerate(series)}
 
 
 def test_running_sums_agree_with_numpy_even_if_the_spread_is_tiny():

@@ -21,6 +21,7 @@ DELETED = {
     "quorumlab.flows.terminal.inputs",
     "quorumlab.flows.terminal.optimisation",
     "quorumlab.flows.warm_up",
+    "quorumlab.sim_core.findings.figures.frame",
     "quorumlab.sim_core.ledger.dead_claims",
     "quorumlab.sim_core.ledger.lost_results",
     "quorumlab.sim_core.models.external.ahead",

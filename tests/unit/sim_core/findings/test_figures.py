@@ -1,16 +1,21 @@
 """The numbers that each kind of figure draws equal those that pandas computes from the runs."""
 
+import io
 import re
 from dataclasses import replace
 
 import numpy as np
 import pandas as pd
 import pytest
+from scipy import optimize, stats
 
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.charts.of_table import draw
+from quorumlab.sim_core.findings.charts.source_data import csv_of
 from quorumlab.sim_core.findings.charts.theme import render_chart
-from quorumlab.sim_core.findings.figures.draw import Source, draw
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.tabulate import tables_of
 from tests.support.statistics.sweeps import grid, runs_of
 
 GOSSIP = grid(rule=["gossip"], fanout=[2, 4], churn=[0, 1, 2])
@@ -33,13 +38,18 @@ def experiment(points, fails=lambda **_: False):
 
 
 def chart_of(runs, steps_of=None, **fields):
-    return draw(Figure(**fields), Source(runs, steps_of=steps_of))
+    return draw(Figure(**fields), Source(runs, steps_of=steps_of)).chart
+
+
+def frame_of(runs, **fields):
+    (table,) = tables_of(Figure(**fields), Source(runs))
+    return table.to_frame()
 
 
 def drawn_means(chart):
-    """Return the means in the picture's marks, which Vega has aggregated."""
+    """Return the means in the picture's marks."""
     spec = chart.properties(config={"aria": True})
-    found = re.findall(r'aria-label="[^"]*; mean [^:]*: ([-\d.]+);', render_chart("c", spec).svg)
+    found = re.findall(r'aria-label="[^"]*; mean[^:]*: ([-\d.]+);', render_chart("c", spec).svg)
     return sorted(set(map(float, found)))
 
 
@@ -63,23 +73,85 @@ def test_mean_that_lacks_a_point_is_left_out():
     assert drawn_means(chart_of(runs, x="churn", y="y")) == approx(expected)
 
 
-def test_unbalanced_parts_are_drawn_apart_or_refused():
+def test_factors_that_cannot_be_averaged_get_a_role():
     runs, table = experiment(GOSSIP + grid(rule=["flood"], fanout=[2], churn=[0, 1, 2]))
-    expected = table.groupby(["rule", "churn"])["y"].mean()
-    assert drawn_means(chart_of(runs, x="churn", y="y")) == approx(expected)
-    with pytest.raises(UserError, match="different values of fanout and rule"):
-        chart_of(runs, x="churn", y="y", kind="box")
+    keys = ["churn", "fanout", "rule"]
+    for kind, statistic in (("line", "mean"), ("box", "median"), ("heatmap", "mean")):
+        found = frame_of(runs, x="churn", y="y", color="rule", kind=kind).set_index(keys)["value"]
+        assert found.to_dict() == pytest.approx(table.groupby(keys)["y"].agg(statistic).to_dict())
+    legend = {*chart_of(runs, x="churn", y="y", color="rule").data["joined"]}
+    assert legend == {"gossip, fanout 2", "gossip, fanout 4", "flood"}
 
 
-def test_each_run_is_divided_by_its_control_with_the_same_seed():
+def test_heat_map_without_room_for_such_a_factor_is_refused():
+    points = grid(fanout=[1, 2], churn=[0, 1], a=[0, 1], b=[0, 1], c=[0, 1])
+    runs, _ = experiment(points[1:])
+    fields = {"x": "churn", "y": "y", "color": "fanout", "facet": ["a", "b"], "kind": "heatmap"}
+    with pytest.raises(UserError, match=r"different values of c\. Select one value of each with"):
+        frame_of(runs, **fields)
+    assert len(frame_of(runs, **fields, where={"c": 1})) == 16
+
+
+def test_mean_is_divided_by_the_mean_of_its_control():
     runs, table = experiment(GOSSIP + FLOOD, lambda seed, churn, **_: (seed, churn) == (0, 0))
-    control = table[table["churn"] == 0][["fanout", "seed", "y"]]
-    pairs = table[table["churn"] > 0].merge(control, on=["fanout", "seed"])
-    expected = (pairs["y_x"] / pairs["y_y"]).groupby([pairs["fanout"], pairs["churn"]]).mean()
+    means = table.groupby(["fanout", "churn"])["y"].mean().unstack()
+    expected = means[[1, 2]].div(means[0], axis="index")
     slices = {"relative_to": {"churn": 0}, "where": {"churn": [1, 2]}}
     chart = chart_of(runs, x="churn", y="y", color=["rule", "fanout"], **slices)
-    assert drawn_means(chart) == approx(expected)
-    assert {*chart.data["t1"]} == {"gossip, fanout 2", "gossip, fanout 4", "flood"}
+    assert drawn_means(chart) == approx(expected.to_numpy().ravel())
+
+
+def test_interval_of_a_ratio_has_the_ratios_that_a_paired_test_does_not_reject():
+    rng = np.random.default_rng(3)
+    control = rng.normal(10, 2, 8)
+    treated = 0.6 * control + rng.normal(0, 0.5, 8)
+    runs = runs_of(lambda k, dose: (control, treated)[dose][k], grid(dose=[0, 1]), 8)
+    row = frame_of(runs, x="dose", relative_to={"dose": 0}).iloc[1]
+
+    def margin(ratio):
+        return stats.ttest_1samp(treated - ratio * control, 0).pvalue - 0.05
+
+    ends = [optimize.brentq(margin, row["value"], far) for far in (0, 2)]
+    assert [row["low"], row["high"]] == pytest.approx(ends)
+
+
+@pytest.mark.parametrize(
+    ("control", "note"),
+    [([-1, 0, 4], "cannot be told from 0"), ([-1, 0, 1], "no value where the control's mean is 0")],
+)
+def test_control_near_zero_gives_no_interval(control, note):
+    runs = runs_of(lambda k, dose: 5 + k if dose else control[k], grid(dose=[0, 1]), 3)
+    (table,) = tables_of(Figure(x="dose", relative_to={"dose": 0}), Source(runs))
+    assert table.rows["low"].isna().all()
+    assert note in table.notes[-1]
+
+
+def test_point_without_a_control_is_refused_and_the_advice_works():
+    points = grid(dose=[1, 2], size=[100, 400]) + grid(dose=[0], size=[100])
+    runs = runs_of(lambda _, dose, size: size * (1 - dose / 10), points, 1)
+    fields = {"x": "dose", "color": "size", "relative_to": {"dose": 0}}
+    with pytest.raises(UserError, match="no control has the same size as dose-1_size-400"):
+        frame_of(runs, **fields)
+    assert frame_of(runs, **fields, where={"size": 100})["value"].tolist() == [1, 0.9, 0.8]
+    fields["relative_to"] = {"dose": 0, "size": 100}
+    assert frame_of(runs, **fields)["value"].tolist() == [1, 0.9, 0.8, 3.6, 3.2]
+
+
+def test_table_has_the_documented_columns_and_the_intervals_of_scipy():
+    runs, table = experiment(GOSSIP)
+    found = frame_of(runs, x="churn", y="y", color="fanout")
+    assert list(found) == ["churn", "fanout", "outcome", "value", "low", "high", "runs"]
+    for row in found.itertuples():
+        own = table.query(f"churn == {row.churn} and fanout == {row.fanout}")["y"]
+        assert (row.low, row.high) == pytest.approx(stats.ttest_1samp(own, 0).confidence_interval())
+
+
+def test_csv_keeps_names_apart_and_strings_as_text():
+    runs = runs_of(lambda k, value, rule: value + k, grid(value=[1, 2], rule=["=1+1", "a,b"]), 2)
+    text = csv_of(draw(Figure(x="value", color="rule"), Source(runs)))
+    found = pd.read_csv(io.StringIO(text))
+    assert found[["parameters.value", "value"]].to_numpy().tolist() == [[1, 1.5], [2, 2.5]] * 2
+    assert {*found["rule"]} == {"'=1+1", "a,b"}
 
 
 def test_formula_is_computed_for_each_run_and_theory_gets_no_dots():
@@ -151,7 +223,9 @@ def test_list_of_one_number_is_a_number():
 
 def test_figure_names_the_value_at_which_its_line_lies():
     runs, _ = experiment(grid(fanout=[2], churn=[0, 1, 2]) + grid(fanout=[3, 4], churn=[1]))
-    assert chart_of(runs, x="fanout", y="y").title["subtitle"][-1] == "where churn is 1"
+    assert chart_of(runs, x="fanout", y="y").title["subtitle"][-1] == (
+        "where churn is 1; left out: 2 points in which fanout is not swept"
+    )
 
 
 def test_intervals_of_two_runs_do_not_flatten_the_means():
@@ -180,9 +254,10 @@ def test_time_courses(relative_to):
     points = {run.label: run.config["parameters"] for run in runs}
     table = steps.join(pd.DataFrame([points[label] for label in steps["label"]]))
     table["value"] = table["ill"] / table["fanout"]
+    means = table.groupby(["fanout", "churn", "step"])["value"].mean()
     if relative_to:
-        table["value"] /= table.groupby(["fanout", "replicate", "step"])["value"].transform("first")
-    expected = table.groupby(["churn", "step"])["value"].mean()
+        means /= means.groupby(["fanout", "step"]).transform("first")
+    expected = means.groupby(["churn", "step"]).mean()
     assert data["mean"].tolist() == pytest.approx(expected.tolist())
 
 

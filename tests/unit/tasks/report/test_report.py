@@ -155,7 +155,7 @@ def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
     assert numbers[:3] == pytest.approx([0.5, 0.9, -0.4], abs=0.015)
     assert "2y is worse" not in text  # its F1 is the baseline's
     described = re.findall(r'<figure>.*?aria-label="([^"]*)"', text, re.DOTALL)
-    assert "F1 score: mean with 95 % interval; n = 3" in described
+    assert "F1 score: mean with 95 % interval; runs per point: 3" in described
 
 
 def test_report_runs_only_its_own_scripts_and_loads_nothing(tmp_path: Path) -> None:

@@ -1,0 +1,52 @@
+"""The numbers behind a chart as a CSV file, since journals ask for the source data of a figure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pandas as pd
+
+from quorumlab.sim_core.findings.findings import Chart, FigureChart
+from quorumlab.sim_core.text.escaping import csv_lines
+
+STYLES = ["colour", "fill", "shape", "minus"]
+"""Columns that only say how a mark looks."""
+
+
+def csv_of(chart: Chart) -> str:
+    """Return the tables of a figure, or the data of another chart's layers, one below the other.
+
+    A list of numbers becomes one cell, with spaces between them.
+    """
+    if isinstance(chart, FigureChart):
+        frames = [table.to_frame() for table in chart.tables]
+    else:
+        own = {id(frame): frame for frame in _frames(chart)}.values()
+        frames = [frame.drop(columns=STYLES, errors="ignore") for frame in own]
+    names = dict.fromkeys(name for frame in frames for name in frame)
+    if isinstance(chart, FigureChart):  # the factors of all panels come first
+        factors = (name for frame in frames for name in frame.loc[:, :"outcome"].columns[:-1])
+        names = dict.fromkeys(factors) | names
+    columns: dict[Any, list[Any]] = {name: [] for name in names}
+    for frame in frames:
+        for name, cells in columns.items():
+            cells += _cells(frame[name]) if name in frame else [None] * len(frame)
+    return "".join(csv_lines(columns))
+
+
+def _cells(column: pd.Series[Any]) -> list[Any]:
+    values = column.tolist()
+    if column.dtype != object:
+        return values
+    return [" ".join(map(str, value)) if isinstance(value, list) else value for value in values]
+
+
+def _frames(chart: Any) -> Iterator[pd.DataFrame]:
+    """Yield the data of a chart and of its parts."""
+    if isinstance(getattr(chart, "data", None), pd.DataFrame):
+        yield chart.data
+    for kind in ("spec", "layer", "concat", "hconcat", "vconcat"):
+        parts = getattr(chart, kind, [])
+        for part in parts if isinstance(parts, list) else [parts]:
+            yield from _frames(part)

@@ -1,0 +1,146 @@
+"""Choose the title, the scale and the ticks of an axis.
+
+The ticks are chosen here, together with the scale. Vega would give a scale that is linear around 0 and
+logarithmic beyond (`symlog`) the ticks of a linear scale. An axis from 0 to 60,000 would then have no
+label on its lower nine tenths.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, replace
+from typing import Literal
+
+import numpy as np
+from numpy.typing import ArrayLike
+
+from quorumlab.sim_core.analysis.comparison.factors import Factor
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.metrics.meanings import Meanings, Metric
+from quorumlab.sim_core.text.escaping import printable
+
+MAX_DRAWN = 1e150
+"""No axis shows a larger value, since its square overflows."""
+LOGARITHMIC = 30.0
+"""The axis of a factor can be logarithmic if its values span at least this ratio."""
+FEWEST_TICKS = 3
+MOST_TICKS = 8
+
+
+@dataclass(frozen=True)
+class Axis:
+    """An axis of numbers, or the colour scale of a heat map."""
+
+    name: str
+    scale: Literal["linear", "log", "symlog"] = "linear"
+    linear_up_to: float = 1.0
+    """The size up to which a `symlog` scale is about linear."""
+    ticks: tuple[float, ...] = ()
+    """Empty if the usual ticks of the scale are good."""
+    has_zero: bool = False
+    least: float = -math.inf
+    most: float = math.inf
+    """With `least`, the values that are possible. An interval that reaches beyond is cut there."""
+
+    @property
+    def title(self) -> str:
+        """The name, with the scale if that is not linear."""
+        return self.name if self.scale == "linear" else f"{self.name}, log scale"
+
+
+def drawable(values: ArrayLike) -> Values:
+    """Return values as floats, with NaN for those that no axis can show."""
+    numbers = np.asarray(values, dtype=np.float64)
+    return np.where(np.abs(numbers) < MAX_DRAWN, numbers, np.nan)
+
+
+def in_words(name: str) -> str:
+    """Return the name of a metric or a factor as a chart shows it."""
+    return printable(name).replace("_", " ")
+
+
+def metric_label(metric: str, meaning: Metric) -> Metric:
+    """Return a metric with its chart `title` and `axis` label filled in.
+
+    >>> metric_label("mean_wait", Metric(unit="min")).axis
+    'mean wait (min)'
+    """
+    name = in_words(metric)
+    axis = f"{name} ({meaning.unit})" if meaning.unit else name
+    return meaning._replace(title=meaning.title or name, axis=meaning.axis or axis)
+
+
+def full_title(metric: str, meanings: Meanings) -> str:
+    """Return a title that needs no axis beside it, such as `stock: mean of the last 100 steps`."""
+    label = metric_label(metric, meanings.of(metric))
+    outcome = meanings.outcome(metric)
+    return f"{label.title}: {label.axis}" if outcome and outcome.detail else label.axis
+
+
+def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = False) -> Axis:
+    """Return an axis for some values. If some are not positive, a logarithmic one is linear around 0.
+
+    >>> axis = number_axis("ill", np.array([0, 3, 60_000]), is_log=True)
+    >>> axis.scale, axis.ticks
+    ('symlog', (0.0, 10.0, 100.0, 1000.0, 10000.0))
+    """
+    values = values[np.isfinite(values)]
+    is_never_negative = not (values < 0).any()
+    linear = Axis(
+        name, least=0.0 if is_never_negative else -math.inf, most=1.0 if is_share else math.inf
+    )
+    sizes = np.abs(values[values != 0])
+    if not is_log or not len(sizes):
+        return linear
+    smallest = float(sizes.min())
+    low = float(values.min())
+    high = float(values.max())
+    if low > 0:
+        return replace(linear, scale="log", ticks=_round_numbers(low, high), least=low / 2)
+    most = MOST_TICKS // 2 if low < 0 < high else MOST_TICKS
+    below, above = (_beyond_zero(smallest, end, most) for end in (-low, high))
+    ticks = (*(-tick for tick in reversed(below)), *([0.0] if high >= 0 else []), *above)
+    return replace(linear, scale="symlog", linear_up_to=smallest, ticks=ticks)
+
+
+def _beyond_zero(smallest: float, end: float, most: int) -> tuple[float, ...]:
+    if end <= 0:
+        return ()
+    return _round_numbers(smallest, end, most) or tuple(dict.fromkeys((smallest, end)))
+
+
+def _round_numbers(low: float, high: float, most: int = MOST_TICKS) -> tuple[float, ...]:
+    """Return powers of ten between two positive numbers, or finer ticks if these are too few.
+
+    >>> _round_numbers(0.5, 700), _round_numbers(3, 40), _round_numbers(3, 4)
+    ((1.0, 10.0, 100.0), (5.0, 10.0, 20.0), ())
+    """
+    powers = range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1)
+    for digits in ((1,), (1, 2, 5), range(1, 10)):
+        numbers = [float(f"{digit}e{power}") for power in powers for digit in digits]
+        ticks = [number for number in numbers if low <= number <= high]
+        if len(ticks) >= FEWEST_TICKS:
+            return tuple(ticks[:: math.ceil(len(ticks) / most)])
+    return ()
+
+
+def has_axis(factor: Factor) -> bool:
+    """Return whether a factor's values can stand at their true distances. Infinity cannot."""
+    return factor.is_number and all(map(math.isfinite, factor.levels))
+
+
+def factor_axis(factor: Factor, *, is_log: bool = False) -> Axis:
+    """Return the axis of a factor that `has_axis`. It is logarithmic if that spreads the values more evenly."""
+    levels = np.array(factor.levels, dtype=np.float64)
+    axis = number_axis(in_words(factor.name), levels, is_log=is_log or _suits_logarithms(levels))
+    # A 0 then stands about as far from the next value as that value from its own neighbour.
+    return replace(axis, linear_up_to=axis.linear_up_to / 4)
+
+
+def _suits_logarithms(levels: Values) -> bool:
+    levels = levels[levels != 0]
+    if not len(levels) or levels[0] < 0 or levels[-1] / LOGARITHMIC < levels[0]:
+        return False
+    even = np.linspace(0, 1, len(levels))
+    plain, log = (abs((x - x[0]) / np.ptp(x) - even).mean() for x in (levels, np.log(levels)))
+    return bool(log < plain)

@@ -1,0 +1,134 @@
+"""Find the control of each cell of a figure with `relative_to`.
+
+A control has the values that `relative_to` names, and agrees with its cell in all other factors. The one
+exception is a factor in which the controls have a single value that no other point has, such as the dose of
+no treatment. Such a factor cannot be matched, so the figure's note names its value.
+
+For example, a grid has the doses 1 and 2 at the sizes 100 and 400, and its control has dose 0 and size
+100. With `relative_to: {part: control}`, the dose is not matched. The size is, and so the cells of size 400
+have no control, and the figure is refused. Dividing large towns by the small one would look like an effect.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult
+from quorumlab.sim_core.analysis.comparison.formatting import some
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.figures.roles import Settings, cells_of
+from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.slices import PART, conditions_of, in_words, is_in_slice, selected
+
+
+class Controls(NamedTuple):
+    """The controls of a figure."""
+
+    labels: list[str]
+    """The label of each cell's control."""
+    note: str
+
+
+def controls_of(
+    figure: Figure,
+    layout: Layout,
+    cells: Sequence[int],
+    points: Sequence[PointResult],
+    settings: Settings,
+) -> Controls:
+    """Return the controls of some cells of a figure's layout. The controls may be any of the `points`.
+
+    Raises:
+        UserError: Some cell has no control, or several.
+    """
+    conditions = conditions_of(figure.relative_to)
+    labels = set(selected(settings, conditions, "relative_to"))
+    whole = layout_of(points)
+    if whole is None or not whole.is_grid or whole.controls:
+        whole = cells_of(points)
+    places = _places_of_controls(whole, labels, conditions, settings)
+    named = set(map(plain_name, conditions))
+    others = [factor for factor in whole.factors if factor.name not in named]
+    unmatched = [factor for factor in others if _is_only_of_controls(factor, places)]
+    matched = [factor for factor in others if factor not in unmatched]
+
+    def key(place: int) -> tuple[object, ...]:
+        return tuple(factor.values[place] for factor in matched)
+
+    partners = {key(place): whole.labels[place] for place in places}
+    if any(partners[key(place)] != whole.labels[place] for place in places):
+        raise UserError(
+            "relative_to: give one value of each factor, so that each point has one control"
+        )
+    keys = list(map(key, _same_cells(layout, cells, whole)))
+    pairs = zip(cells, keys, strict=True)
+    lacking = {layout.labels[cell]: own for cell, own in pairs if own not in partners}
+    if lacking:
+        names = _reasons(matched, list(lacking.values()), list(partners))
+        raise UserError(
+            f"relative_to: no control has the same {some(names)} as {some(list(lacking))}. Run "
+            "such controls, or leave those points out with `where`. If the control does not depend "
+            f"on {some(names)}, add its value to relative_to"
+        )
+    first = min(places)
+    values = {f.name: f.values[first] for f in unmatched if f.values[first] is not None}
+    note = f"divided by the mean where {in_words(conditions | values)}"
+    return Controls([partners[own] for own in keys], note)
+
+
+def _places_of_controls(
+    whole: Layout, labels: set[str], conditions: dict[str, list[object]], settings: Settings
+) -> set[int]:
+    """Return the cells of the controls. A shared point counts only as a cell of the part that is named."""
+    example = settings[whole.labels[0]]
+    of_part = {
+        key: values
+        for key, values in conditions.items()
+        if key.endswith(PART) and isinstance(example.get(key), tuple)
+    }
+    return {
+        place
+        for place, (label, parts) in enumerate(zip(whole.labels, whole.parts, strict=True))
+        if label in labels
+        and (not of_part or any(is_in_slice(dict.fromkeys(of_part, p), of_part) for p in parts))
+    }
+
+
+def _is_only_of_controls(factor: Factor, places: set[int]) -> bool:
+    own = {factor.values[place] for place in places}
+    others = {value for place, value in enumerate(factor.values) if place not in places}
+    return len(own) == 1 and own.isdisjoint(others)
+
+
+def _same_cells(layout: Layout, cells: Sequence[int], whole: Layout) -> list[int]:
+    """Return the cell of the whole study for each cell of a figure. A point may have several."""
+    places: dict[str, list[int]] = {}
+    for place, label in enumerate(whole.labels):
+        places.setdefault(label, []).append(place)
+    pairs = [(f, g) for f in layout.factors for g in whole.factors if f.name == g.name]
+
+    def likeness(cell: int, place: int) -> tuple[bool, int]:
+        shares_part = not {*layout.parts[cell]}.isdisjoint(whole.parts[place])
+        return shares_part, sum(f.values[cell] == g.values[place] for f, g in pairs)
+
+    def same_cell(cell: int) -> int:
+        return max(places[layout.labels[cell]], key=lambda place: likeness(cell, place))
+
+    return list(map(same_cell, cells))
+
+
+def _reasons(
+    factors: Sequence[Factor],
+    lacking: Sequence[tuple[object, ...]],
+    present: Sequence[tuple[object, ...]],
+) -> list[str]:
+    """Return the factors with a value that no control has, or all if only a combination is missing."""
+    names = [
+        factor.name
+        for k, factor in enumerate(factors)
+        if {key[k] for key in lacking} - {key[k] for key in present}
+    ]
+    return names or [factor.name for factor in factors]

@@ -1,0 +1,211 @@
+"""Average the numbers of cells into those of marks, and turn these into rows.
+
+A mean over a factor and a curve over time are the same thing here. Each cell has its numbers at some
+*places*: one place over a factor, or one for each step. A mark with several points is the mean of their
+values, with the same weight for each. It has no interval, since the points differ by design and not by
+chance. If one of its points has no value, neither has the mark, or it would differ for that reason alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, group_codes
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.named_outcomes import setting_of
+from quorumlab.sim_core.analysis.running_sums import Flags
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.figures.arrangement import Arrangement
+from quorumlab.sim_core.findings.figures.axes import drawable, in_words, metric_label
+from quorumlab.sim_core.findings.figures.controls import Controls
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.table import Entry
+from quorumlab.sim_core.findings.figures.values import formula_of
+from quorumlab.sim_core.runs.point_values import plain_name
+
+Numbers = dict[str, Values]
+"""Columns such as `value` and `low`, each as `[n_cells or n_marks, n_places]`."""
+COUNTS = ("runs", "missing")
+ZERO_CONTROL = "no value where the control's mean is 0"
+UNBOUNDED = "no interval where the control's mean cannot be told from 0"
+
+
+@dataclass(frozen=True)
+class Subject:
+    """What a figure shows, once all its names are resolved."""
+
+    source: Source
+    arrangement: Arrangement
+    entries: tuple[Entry, ...]
+    title: str = ""
+    """By default, that of the first entry."""
+    controls: Controls | None = None
+    log: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+    """What the entries are."""
+
+    @property
+    def labels(self) -> Sequence[str]:
+        """The point of each cell."""
+        return self.arrangement.layout.labels
+
+    @property
+    def measured(self) -> list[Entry]:
+        """The entries that are results of the runs, or all if none is."""
+        return [entry for entry in self.entries if not entry.is_theory] or list(self.entries)
+
+    @property
+    def heading(self) -> str:
+        """The title of the figure."""
+        name = self.entries[0].name
+        return self.title or metric_label(name, self.source.meanings.of(name)).title
+
+    @property
+    def axis_name(self) -> str:
+        """The title of the axis of the values. Several entries keep a unit that they share."""
+        if self.controls is not None:
+            return "ratio to the control"
+        labels = [metric_label(e.name, self.source.meanings.of(e.name)) for e in self.measured]
+        if len(labels) == 1:
+            return labels[0].axis
+        units = {label.unit for label in labels}
+        return f"value ({labels[0].unit})" if len(units) == 1 and labels[0].unit else "value"
+
+    @property
+    def is_share(self) -> bool:
+        """Whether no value can exceed 1."""
+        meanings = self.source.meanings
+        return self.controls is None and all(meanings.of(e.name).is_share for e in self.entries)
+
+    @cached_property
+    def is_first_of_point(self) -> Flags:
+        """Whether each cell is the first of its point within its mark. A point's runs count once."""
+        cells = pd.DataFrame({"mark": self.arrangement.marks, "label": self.labels})
+        return ~cells.duplicated().to_numpy()
+
+    @cached_property
+    def is_pooled(self) -> Flags:
+        """Whether each mark has several points."""
+        return np.bincount(self.arrangement.marks, weights=self.is_first_of_point) > 1
+
+    def all_notes(self, on_marks: Sequence[str], *more: str) -> tuple[str, ...]:
+        """Return the lines below the title: one on the marks, and then the others."""
+        controls = [self.controls.note] if self.controls else []
+        second = [*self.notes, *controls, *self.arrangement.notes]
+        lines = ["; ".join(filter(None, parts)) for parts in (on_marks, second)]
+        return tuple(filter(None, [*lines, *more]))
+
+    def on_apart(self, mark: str) -> str:
+        """Return the words on the factors that could not be averaged, or an empty string."""
+        found = self.arrangement
+        mark = "panel" if {*found.apart} <= {*found.panels} else mark
+        return f"a separate {mark} for each {found.names(found.apart)}" if found.apart else ""
+
+    def rows(self, cells: Codes, entry: int, *, is_neutral: bool | Flags = False) -> pd.DataFrame:
+        """Return the first columns of a table's rows, given a cell for each row."""
+        is_pooled = self.is_pooled[self.arrangement.marks[cells]]
+        return pd.DataFrame(
+            {"cell": cells, "entry": entry, "is_pooled": is_pooled, "is_neutral": is_neutral}
+        )
+
+
+class MarkSums:
+    """Collects the numbers of an entry's cells, a few cells at a time."""
+
+    def __init__(self, subject: Subject, n_places: int) -> None:
+        """Start without cells."""
+        self._subject = subject
+        self._marks = subject.arrangement.marks
+        self._sizes = np.bincount(self._marks)
+        self._shape = len(self._sizes), n_places
+        self._sums: Numbers = {}
+
+    def add(self, cells: Codes, numbers: Mapping[str, Values]) -> None:
+        """Add the numbers of some cells. Each cell must be added once, with the same columns."""
+        marks = self._marks[cells]
+        for name, values in numbers.items():
+            if name not in self._sums:
+                self._sums[name] = np.zeros(self._shape, np.float32 if name in COUNTS else float)
+            if name in COUNTS:
+                weights = self._subject.is_first_of_point[cells].astype(float)
+            else:
+                weights = 1 / self._sizes[marks]
+                values = drawable(values)
+            weighted = values * weights[:, np.newaxis]
+            if len(cells) == 1:
+                self._sums[name][marks[0]] += weighted[0]
+            else:
+                np.add.at(self._sums[name], marks, weighted)
+
+    def numbers(self) -> Numbers:
+        """Return the numbers of the marks."""
+        for name, values in self._sums.items():
+            if name not in ("value", *COUNTS):
+                values[self._subject.is_pooled] = np.nan
+        return self._sums
+
+
+def theory_once(subject: Subject, entry: Entry, values: Values) -> tuple[Codes, bool]:
+    """Return the marks to draw of an entry, and whether these hold for all colours.
+
+    A theory that is the same for all colours is drawn once. Drawn in each, it would seem to belong to the
+    last one.
+    """
+    found = subject.arrangement
+    every = np.arange(len(values))
+    if not (entry.is_theory and found.colors):
+        return every, False
+    codes = found.layout.codes[found.first_cells]
+    others = [axis for axis in found.shown if axis not in found.colors]
+    groups = group_codes(codes[:, others[::-1]], [])
+    firsts = np.unique(groups, return_index=True)[1]
+    colors = {found.layout.factors[axis].name for axis in found.colors}
+    uses_colour = not colors.isdisjoint(map(plain_name, formula_of(entry.name, ()).operands))
+    is_same = np.allclose(values, values[firsts][groups], rtol=1e-9, atol=0, equal_nan=True)
+    # Curves over different values of x have nothing in common that could show a difference.
+    if not is_same or (uses_colour and np.bincount(groups).min() < 2):
+        return every, False
+    return firsts, True
+
+
+def settings_of(subject: Subject, labels: Sequence[str], name: str) -> Values:
+    """Return a numeric setting of some points, and NaN where it is no number."""
+    values = (setting_of(subject.source.examples[label], name) for label in labels)
+    return np.array([v if isinstance(v, int | float) else np.nan for v in values], dtype=float)
+
+
+def as_shares(subject: Subject, entries: Sequence[Numbers], *, is_whole: bool) -> list[Numbers]:
+    """Return each entry's share of a mark, with its `bottom` and `top` in the stack.
+
+    If `is_whole`, the values are shares that add up to 1 already, and keep their intervals.
+
+    Raises:
+        UserError: A mean is negative.
+    """
+    values = np.array([numbers["value"] for numbers in entries])
+    for entry, own in zip(subject.entries, values, strict=True):
+        if (own < 0).any():
+            raise UserError(
+                f"kind: shares divides a whole, but {in_words(entry.words)} has a negative mean. "
+                "Use kind: line"
+            )
+    totals = values.sum(axis=0)
+    shares = values / np.where(totals > 0, 1 if is_whole else totals, np.nan)
+    tops = shares.cumsum(axis=0)
+    found = []
+    for numbers, share, top in zip(entries, shares, tops, strict=True):
+        ends = {} if is_whole else dict.fromkeys(("low", "high"), np.full_like(share, np.nan))
+        found.append(numbers | ends | {"value": share, "bottom": top - share, "top": top})
+    return found
+
+
+def runs_per_point(sizes: Values | Codes) -> str:
+    """Return the words for the numbers of runs behind the marks."""
+    present = sizes[sizes > 0]
+    ends = sorted({int(present.min()), int(present.max())}) if len(present) else [0]
+    return f"runs per point: {' to '.join(map(str, ends))}"

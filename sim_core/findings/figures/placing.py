@@ -1,0 +1,48 @@
+"""All that a figure needs of the points alone. A study's figures are checked with it before any run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from quorumlab.sim_core.analysis.comparison.factors import PointResult
+from quorumlab.sim_core.config.figures import STEP, Figure
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.findings.figures.arrangement import Arrangement
+from quorumlab.sim_core.findings.figures.controls import Controls, controls_of
+from quorumlab.sim_core.findings.figures.roles import Settings, arrangement_of, is_factor, panels_of
+from quorumlab.sim_core.runs.slices import factor_names
+from quorumlab.sim_core.text.messages import similar_names
+
+
+def placed(
+    figure: Figure, points: Sequence[PointResult], settings: Settings, *, x_is_factor: bool
+) -> tuple[Arrangement, Controls | None]:
+    """Return the cells of a figure with their roles, and their controls if it has any.
+
+    Raises:
+        UserError: A factor or a value is unknown, a factor cannot have its role, or a control is missing.
+    """
+    layout, found = arrangement_of(figure, points, settings, x_is_factor=x_is_factor)
+    if not figure.relative_to:
+        return found, None
+    return found, controls_of(figure, layout, found.cells.tolist(), points, settings)
+
+
+def expect_drawable(
+    figures: Mapping[str, Figure], points: Sequence[PointResult], settings: Settings
+) -> None:
+    """Check the factors of a study's figures. Only runs can show whether its results exist.
+
+    Raises:
+        ConfigurationError: A figure cannot be drawn from these points.
+    """
+    for name, whole in figures.items():
+        figure = panels_of(whole, settings)[0]
+        x = figure.x or STEP
+        is_misspelt = x != STEP and bool(similar_names(x, factor_names(settings), likeness=0.8))
+        if figure.x is None:  # the results choose x, and so decide what is averaged
+            figure = figure.model_copy(update={"kind": None})
+        try:
+            placed(figure, points, settings, x_is_factor=is_factor(x, settings) or is_misspelt)
+        except UserError as error:
+            raise ConfigurationError(error, key=f"figures.{name}", code=error.code) from error

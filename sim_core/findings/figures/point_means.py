@@ -1,0 +1,115 @@
+"""The mean of an entry at each cell, or its ratio to the control's mean.
+
+The means and their intervals are those of the answer (`analysis/intervals.py`). Nothing is averaged here.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.intervals import Interval, Samples
+from quorumlab.sim_core.analysis.measurements import per_measurement
+from quorumlab.sim_core.analysis.per_draw import per_draw
+from quorumlab.sim_core.analysis.ratios import Pairs, divided, ratios_of
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, drawable
+from quorumlab.sim_core.findings.figures.marks import UNBOUNDED, ZERO_CONTROL, Subject, settings_of
+from quorumlab.sim_core.findings.figures.table import Entry
+from quorumlab.sim_core.findings.figures.values import evaluated, formula_of, values_of
+from quorumlab.sim_core.runs.run_row import State
+
+
+class CellMeans(NamedTuple):
+    """An entry at each cell."""
+
+    numbers: dict[str, Values]
+    """`value`, `low`, `high`, `runs`, and `missing` for the number of runs without a value."""
+    notes: list[str]
+
+
+def cell_means(subject: Subject, entry: Entry) -> CellMeans:
+    """Return an entry's numbers at each cell of a figure."""
+    if entry.is_theory:
+        return _of_theory(subject, entry)
+    labels = subject.labels
+    means = subject.source.means(entry.name)
+    runs = per_draw(subject.source.runs)
+    n_missing = Counter(run.label for run in runs if not _has_value(run, entry.name))
+    fields = {"value": "mean", "low": "ci_low", "high": "ci_high", "runs": "n"}
+    numbers = {name: _column(means, labels, field) for name, field in fields.items()}
+    numbers["missing"] = np.array([n_missing[label] for label in labels], dtype=float)
+    if subject.controls is None:
+        return CellMeans(numbers, [])
+    controls = subject.controls.labels
+    own, of_controls = (
+        Samples(*(_column(means, each, field) for field in ("n", "mean", "sd")))
+        for each in (labels, controls)
+    )
+    ratios = ratios_of(own, of_controls, _pairs(subject, entry.name, controls))
+    is_control = np.array(labels) == np.array(controls)
+    numbers["value"] = ratios.value
+    numbers["low"] = np.where(is_control, np.nan, ratios.low)
+    numbers["high"] = np.where(is_control, np.nan, ratios.high)
+    notes = {
+        ZERO_CONTROL: of_controls.mean == 0,
+        UNBOUNDED: ratios.is_unbounded & (of_controls.mean != 0) & ~is_control,
+    }
+    return CellMeans(numbers, [note for note, holds in notes.items() if holds.any()])
+
+
+def single_runs(subject: Subject, entry: Entry) -> pd.DataFrame:
+    """Return `label` and `value` of the runs of a figure's points that have a value, one for each draw."""
+    labels = set(subject.labels)
+    runs = per_draw([run for run in subject.source.runs if run.label in labels])
+    return values_of([run for run in runs if run.state == State.FINISHED], entry.name).dropna()
+
+
+def _has_value(run: RunRecord, metric: str) -> bool:
+    value = run.metrics.get(metric)
+    return run.state == State.FINISHED and value is not None and abs(value) < MAX_DRAWN
+
+
+def _column(means: Mapping[str, Interval], labels: Sequence[str], field: str) -> Values:
+    return drawable(np.array([getattr(means[label], field) for label in labels], dtype=float))
+
+
+def _of_theory(subject: Subject, entry: Entry) -> CellMeans:
+    formula = formula_of(entry.name, ())
+
+    def at(labels: Sequence[str]) -> Values:
+        operands = {name: settings_of(subject, labels, name) for name in formula.operands}
+        return evaluated(formula, operands, (len(labels),))
+
+    values = at(subject.labels)
+    if subject.controls is not None:
+        values = divided(values, at(subject.controls.labels))
+    nothing = np.full(len(values), np.nan)
+    none = np.zeros(len(values))
+    numbers = {"value": values, "low": nothing, "high": nothing, "runs": none, "missing": none}
+    return CellMeans(numbers, [])
+
+
+def _pairs(subject: Subject, metric: str, controls: Sequence[str]) -> Pairs:
+    """Return, for each cell, the spread of its runs and of its control's runs with the same seeds."""
+    runs = per_measurement(per_draw(subject.source.runs), metric)
+    rows = [
+        (run.label, str(run.pairing), run.metrics.get(metric))
+        for run in runs
+        if run.state == State.FINISHED
+    ]
+    values = pd.DataFrame(rows, columns=["label", "seed", "value"])
+    values["value"] = drawable(values["value"].to_numpy(float, na_value=np.nan))
+    values = values.dropna().drop_duplicates(["label", "seed"])
+    cells = pd.DataFrame({"label": subject.labels, "control": controls}).reset_index(names="cell")
+    of_controls = values.rename(columns={"label": "control", "value": "other"})
+    pairs = cells.merge(values, on="label").merge(of_controls, on=["control", "seed"])
+    groups = pairs.assign(difference=pairs["value"] - pairs["other"]).groupby("cell")
+    spreads = groups[["value", "other", "difference"]].std().reindex(cells["cell"])
+    sizes = groups.size().reindex(cells["cell"], fill_value=0)
+    return Pairs(np.array(sizes, dtype=float), *spreads.to_numpy(float).T)

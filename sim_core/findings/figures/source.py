@@ -1,0 +1,108 @@
+"""The runs that figures are made from, and the means of their points."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.analysis.comparison.factors import PointResult, points_of
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
+from quorumlab.sim_core.analysis.records import (
+    RunRecord,
+    meanings_of,
+    metric_names,
+    settings_by_label,
+)
+from quorumlab.sim_core.analysis.series import stored_series
+from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.runs.run_row import State
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+
+
+@dataclass(frozen=True)
+class Source:
+    """What figures are made from. Another program's table has only runs."""
+
+    runs: Sequence[RunRecord]
+    sweep: Sweep | None = None
+    """Its findings choose the default axis and value."""
+    ledger: Ledger | None = None
+    steps_of: StepsOf | None = None
+    time: TimeConfig = field(default_factory=TimeConfig)
+    has_bands: bool = False
+    """Whether time courses show the median and the spread of the runs, as `output.bands` asks."""
+    known_means: Mapping[str, Mapping[str, Interval]] = field(default_factory=dict)
+    """The means that the answer has computed already, by label and metric."""
+
+    @cached_property
+    def finished(self) -> list[RunRecord]:
+        """The runs that have a valid result."""
+        return [run for run in self.runs if run.state == State.FINISHED]
+
+    @cached_property
+    def examples(self) -> dict[str, RunRecord]:
+        """One run of each point, by label. The run need not have finished."""
+        return {run.label: run for run in self.runs}
+
+    @cached_property
+    def meanings(self) -> Meanings:
+        """What the metrics mean."""
+        return meanings_of(self.runs)
+
+    @cached_property
+    def settings(self) -> dict[str, dict[str, object]]:
+        """The settings of each point."""
+        return settings_by_label(self.runs)
+
+    @cached_property
+    def points(self) -> list[PointResult]:
+        """The points, without results."""
+        return points_of(list(self.examples), self.runs)
+
+    @cached_property
+    def series(self) -> Collection[str]:
+        """The metrics that stand for the last value of several steps."""
+        has_steps = self.ledger is not None and any(run.horizon > 1 for run in self.finished)
+        return stored_series(self.ledger, self.finished[:1]) if self.ledger and has_steps else ()
+
+    @property
+    def outcomes(self) -> list[str]:
+        """The outcomes, with the one that leads the answer first."""
+        told = self.meanings.told(metric_names(self.finished))
+        return [self.sweep.lead.metric, *told] if self.sweep else told
+
+    def means(self, metric: str) -> dict[str, Interval]:
+        """Return the mean of a metric at each point, as `Results.means` and the answer have it."""
+        labels = list(self.examples)
+        if all(metric in self.known_means.get(label, ()) for label in labels):
+            return {label: self.known_means[label][metric] for label in labels}
+        points = point_intervals(self.runs, labels, [metric])
+        return {label: point[metric] for label, point in zip(labels, points, strict=True)}
+
+    def response(self, layout: Layout, metric: str) -> Response | None:
+        """Return what the answer has found for a metric, if the answer is about these same cells."""
+        sweep = self.sweep
+        if sweep is None:
+            return None
+        if (sweep.layout.labels, sweep.layout.factors) != (layout.labels, layout.factors):
+            return None
+        every = (*sweep.further, *sweep.responses, sweep.lead)
+        return next((each for each in every if each.metric == metric), None)
+
+    def strongest_first(self, layout: Layout, metric: str) -> list[int]:
+        """Return the factors of a layout in the order of their effect on a metric."""
+        response = self.response(layout, metric)
+        if self.sweep is not None and response is not None:
+            return self.sweep.axes(response)
+        factors = layout.factors
+        return sorted(
+            range(len(factors)), key=lambda k: (not factors[k].is_number, -len(factors[k].levels))
+        )

@@ -1,0 +1,158 @@
+"""The table behind a figure: a row for each mark, and the words and scales that go with the rows."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, replace
+from typing import Any, Literal, NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.findings.figures.arrangement import Arrangement
+from quorumlab.sim_core.findings.figures.axes import Axis
+
+Kind = Literal[
+    "curves", "map", "scatter", "bars", "boxes", "ecdf", "pairs", "courses", "areas"
+]  # fmt: skip
+"""What the marks are. `curves`, `map`, `scatter` and `bars` have means over a factor, `boxes` and `ecdf`
+single runs, and `pairs` two means of each point. `courses` and `areas` are over time."""
+NUMBERS = ("value", "low", "high", "runs")
+INTERNAL = ("cell", "entry", "is_neutral", "is_pooled", "place", "missing")
+FEWEST_STEPS = 20
+
+
+class Entry(NamedTuple):
+    """One value of `y`."""
+
+    name: str
+    """A metric, a series or a formula."""
+    words: str
+    """Its name in the legend and in the column `outcome`."""
+    is_theory: bool = False
+    """Whether it is a formula of the settings alone, which has no interval."""
+    is_rest: bool = False
+    """Whether it is the share of the runs that have none of a category's values."""
+
+
+@dataclass(frozen=True)
+class FigureTable:
+    """All that a picture shows. `to_frame` gives its rows as users read them."""
+
+    kind: Kind
+    rows: pd.DataFrame
+    """A row for each mark, or for each of its steps. The columns are:
+
+    - `cell`: a cell of the mark, which gives the values of its factors, and `entry`: the entry's index,
+    - `is_pooled`: whether the mark has several points,
+    - `is_neutral`: whether it is a theory that holds for all colours,
+    - over time, `step`, and `place` for its position on the axis,
+    - `value`, `low`, `high` and `runs`. Undefined numbers are NaN,
+    - the columns of the kind, such as `q1` and `q3` of a box.
+    """
+    arrangement: Arrangement
+    entries: tuple[Entry, ...]
+    y_axis: Axis
+    title: str
+    notes: tuple[str, ...]
+    """Lines that say what the marks are, and what is averaged or left out."""
+    x_axis: Axis | None = None
+    """None if the horizontal axis has names."""
+    shows_intervals: bool = True
+    """False if the intervals would hide the curves. They stay in the rows."""
+    on_intervals: str = ""
+    """Why the intervals are not shown, if they would hide the curves."""
+    on_runs: str = ""
+    """The words for the numbers of runs, for a heading above several tables."""
+    shows_groups: bool = False
+    """Whether the runs form two groups, so that the single runs say more than their mean."""
+    clock: str | None = None
+    """The series on the horizontal axis, if it is a model's own clock. Values then last until the next."""
+
+    @property
+    def factors(self) -> list[int]:
+        """The factors that tell the rows apart."""
+        shown = self.arrangement.shown
+        if self.kind not in ("scatter", "pairs"):
+            return shown
+        return [*shown, *(k for k in range(len(self.arrangement.layout.factors)) if k not in shown)]
+
+    def to_frame(self) -> pd.DataFrame:
+        """Return the rows, with the factors by their plain names.
+
+        A factor with the name of another column is called `parameters.NAME`.
+        """
+        rows = self.rows
+        columns: dict[str, Any] = {}
+        if "step" in rows and self.clock is None:
+            columns["step"] = rows["step"]
+        columns["outcome"] = np.array([each.words for each in self.entries], object)[rows["entry"]]
+        columns |= {name: rows[name] for name in rows.columns if name not in (*INTERNAL, "step")}
+        if "step" in columns and not np.array_equal(rows["step"], rows["place"]):
+            columns["time"] = rows["place"]
+        first: dict[str, Any] = {}
+        for axis in self.factors:
+            factor = self.arrangement.layout.factors[axis]
+            values = np.array(factor.values, dtype=object)[rows["cell"]]
+            if axis in self.arrangement.colors:
+                values[rows["is_neutral"]] = None
+            is_taken = factor.name in (*columns, self.clock)
+            first[f"parameters.{factor.name}" if is_taken else factor.name] = values
+        if self.clock is not None:
+            first[self.clock] = rows["place"]
+        return pd.DataFrame(first | columns, index=rows.index).reset_index(drop=True)
+
+    def thinned(self, most_steps: int, most_rows: int) -> FigureTable:
+        """Return time courses with fewer steps, for a picture that cannot show all. See `extreme_steps`."""
+        rows = self.rows
+        keys = ["cell"] if self.kind == "areas" else ["cell", "entry"]
+        groups = rows.groupby(keys, sort=False).indices
+        n_stacked = len(self.entries) if self.kind == "areas" else 1
+        most = steps_per_curve(len(groups) * n_stacked, most_steps, most_rows)
+        values = rows["value"].to_numpy()
+        kept = []
+        for own in groups.values():
+            stacked = np.reshape(own, (n_stacked, -1))
+            kept.append(stacked[:, extreme_steps(values[stacked], most)].ravel())
+        places = np.sort(np.concatenate(kept))
+        if len(places) == len(rows):
+            return self
+        notes = self.notes if THINNED in self.notes else (*self.notes, THINNED)
+        return replace(self, rows=rows.iloc[places], notes=notes)
+
+
+THINNED = "long curves have only the lowest and the highest value of each short span"
+
+
+def steps_per_curve(n_curves: int, most_steps: int, most_rows: int) -> int:
+    """Return how many steps each curve may keep."""
+    return max(FEWEST_STEPS, min(most_steps, most_rows // max(1, n_curves)))
+
+
+def extreme_steps(curves: Values, most: int) -> Codes:
+    """Return about `most` places of some curves `[n_curves, n_steps]`: the extremes of equal spans.
+
+    A mean over each span would flatten a narrow peak, and every Nth step would miss it, or turn a fast
+    cycle into a slow one. The lowest and the highest value of each span look like the whole curve, and
+    each is the true value of a step. The ends of the curves and one place of each gap are kept too.
+
+    >>> extreme_steps(np.array([[1, 1, 9, 1, 0, 1, 1, 1, 1, 2, 1, 1.0]]), most=4).tolist()
+    [0, 2, 4, 6, 9, 11]
+    """
+    n_curves, n_steps = curves.shape
+    if n_steps <= most:
+        return np.arange(n_steps)
+    width = math.ceil(n_steps / max(1, most // (2 * n_curves)))
+    padded = np.pad(curves, ((0, 0), (0, -n_steps % width)), mode="edge")
+    spans = padded.reshape(n_curves, -1, width)
+    is_gap = np.isnan(spans)
+    starts = np.arange(0, n_steps, width)
+    places = [
+        (np.where(is_gap, np.inf, spans).argmin(axis=2) + starts).ravel(),
+        (np.where(is_gap, -np.inf, spans).argmax(axis=2) + starts).ravel(),
+        (is_gap.argmax(axis=2) + starts)[is_gap.any(axis=2)],
+        np.array([0, n_steps - 1]),
+    ]
+    return np.unique(np.concatenate(places))

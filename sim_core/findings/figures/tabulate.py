@@ -1,0 +1,225 @@
+"""Turn the description of a figure into its tables. The package's docstring has the steps."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.comparison.formatting import some
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
+from quorumlab.sim_core.analysis.curves import series_behind
+from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.config.figures import STEP, Figure
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.figures import distributions, values
+from quorumlab.sim_core.findings.figures.marks import Subject
+from quorumlab.sim_core.findings.figures.over_factors import over_factors, stacked_bars
+from quorumlab.sim_core.findings.figures.over_outcome import over_outcome
+from quorumlab.sim_core.findings.figures.over_steps import (
+    TimeCourses,
+    entries_over_time,
+    is_named_like_a_time,
+    series_names,
+)
+from quorumlab.sim_core.findings.figures.placing import placed
+from quorumlab.sim_core.findings.figures.roles import POINT, is_factor, panels_of
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
+from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.slices import factor_names, selected
+from quorumlab.sim_core.text.messages import expect_known
+
+
+def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
+    """Return the table of a figure, or with `facet: outcome` one for each value of `y`.
+
+    Raises:
+        UserError: A factor or a result is unknown, or the fields do not go together.
+    """
+    if not source.finished or not (figure.y or source.outcomes or figure.x == STEP):
+        raise UserError("no run has a result to draw")
+    panels = panels_of(figure, source.settings)
+    tables = _over_time(panels, source)
+    if tables is None:
+        return [_of_final_values(panel, source) for panel in panels]
+    for panel, table in zip(panels, tables, strict=True):
+        if table is None:
+            name = f"{some(panel.y)} has none" if panel.y else "these runs have none"
+            raise UserError(
+                f"x: {figure.x} needs a series with values at two steps or more, but {name}"
+            )
+    return [table for table in tables if table is not None]
+
+
+def _of_final_values(figure: Figure, source: Source) -> FigureTable:
+    """Return the table of a figure that has one value of each run."""
+    entries = _entries(figure, source) or [Entry(name, name) for name in source.outcomes[:1]]
+    category = values.category_of(entries, source.finished)
+    is_category = len(figure.y) == 1 and figure.y[0] == category
+    if is_category and not (figure.kind or figure.color or figure.relative_to or figure.log):
+        figure = figure.model_copy(update={"kind": "shares"})
+    _expect_suitable(figure, entries, is_of_category=category is not None)
+    figure = _with_default_axes(figure, source, entries[0].name)
+    is_over_factor = figure.x is not None and is_factor(figure.x, source.settings)
+    across = [] if is_over_factor or figure.x is None else [figure.x]
+    if across and figure.kind not in (None, "line"):
+        expect_known("factor", across, factor_names(source.settings))
+    arrangement, controls = placed(
+        figure, source.points, source.settings, x_is_factor=is_over_factor
+    )
+    entries = [e._replace(is_theory=values.is_theory(e.name, source.finished)) for e in entries]
+    results = [entry.name for entry in entries if not entry.is_theory]
+    if not results:
+        raise UserError(
+            f"y: {some([entry.name for entry in entries])} is not a result of the runs, because it "
+            f"is computed from the settings alone. The results are {some(source.outcomes)}"
+        )
+    names = [entry.name for entry in entries] if figure.kind == "ecdf" else results
+    runs = values.with_values(_with_x(source, across), names, source.ledger)
+    labels = set(arrangement.layout.labels)
+    title = some(list(figure.y or names))
+    if not any(r.metrics.get(n) is not None for r in runs if r.label in labels for n in results):
+        raise UserError(f"no run of these points has a value of {title}")
+    notes = tuple(values.what_it_is(name, runs, source.series) for name in (*across, *results))
+    is_whole = figure.kind == "shares" and category is not None
+    if category is not None and is_whole:
+        runs, entries = values.with_rest(runs, entries, category, labels)
+    is_plain = len(entries) == 1 and not (figure.relative_to or is_category)
+    subject = Subject(
+        source if runs is source.runs else replace(source, runs=runs),
+        arrangement,
+        tuple(entries),
+        "" if is_plain else title,
+        controls,
+        figure.log,
+        notes,
+    )
+    if across:
+        return over_outcome(subject, Entry(across[0], across[0]))
+    if figure.kind == "box":
+        return distributions.boxes(subject)
+    if figure.kind == "ecdf":
+        return distributions.cumulative(subject)
+    if figure.kind == "shares":
+        return stacked_bars(subject, is_whole=is_whole)
+    if figure.kind == "heatmap":
+        return over_factors(subject, "map")
+    return over_factors(subject, "curves" if arrangement.layout.is_grid else "scatter")
+
+
+def _entries(figure: Figure, source: Source) -> list[Entry]:
+    entries = [entry for name in figure.y for entry in values.entries_of(name, source.finished)]
+    entries = list({entry.name: entry for entry in entries}.values())
+    if len({entry.words for entry in entries}) < len(entries):  # two categories share a value
+        return [entry._replace(words=entry.name) for entry in entries]
+    return entries
+
+
+def _expect_suitable(figure: Figure, entries: Sequence[Entry], *, is_of_category: bool) -> None:
+    if figure.kind == "shares" and len(entries) < 2 and not is_of_category:
+        raise UserError(
+            "kind: shares draws how a whole is divided, but y is a single quantity. Set y to a "
+            "list of several metrics, to a category (a result that is a string or an enum), or to "
+            "an attribute that holds each agent's state"
+        )
+    if figure.kind in ("heatmap", "box") and len(entries) > 1:
+        names = [entry.name for entry in entries]
+        raise UserError(f"kind: {figure.kind} draws one y. Choose one of {some(names)}")
+
+
+def _with_default_axes(figure: Figure, source: Source, metric: str) -> Figure:
+    """Return a figure with `x`, and with the rows of a heat map: the strongest factors without a role."""
+    needs_rows = figure.kind == "heatmap" and not figure.color
+    if figure.kind == "ecdf" or (figure.x and not needs_rows):
+        return figure
+    labels = set(selected(source.settings, figure.where))
+    layout = layout_of([point for point in source.points if point.label in labels])
+    taken = {*map(plain_name, (figure.x or "", *figure.color, *figure.facet))}
+    free = []
+    if layout is not None and not layout.has_own_names:
+        names = (layout.factors[k].name for k in source.strongest_first(layout, metric))
+        free = [name for name in names if name not in taken]
+    x = figure.x or (free.pop(0) if free else POINT)
+    return figure.model_copy(
+        update={"x": x, "color": tuple(free[:1]) if needs_rows else figure.color}
+    )
+
+
+def _with_x(source: Source, across: Sequence[str]) -> Sequence[RunRecord]:
+    """Return the runs with the outcome on the horizontal axis. Its error also names the factors."""
+    if not across:
+        return source.runs
+    try:
+        return values.with_values(source.runs, across, source.ledger)
+    except UserError as error:
+        if error.code.endswith("-metric"):
+            known = [*factor_names(source.settings), STEP, *metric_names(source.runs)]
+            expect_known("factor or metric", error.subjects or across, known)
+        raise
+
+
+def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | None] | None:
+    """Return the table of each panel, or None if `x` is neither `step` nor a clock."""
+    figure = panels[0]
+    x = figure.x
+    if x == STEP and source.steps_of is None:
+        raise UserError(
+            "x: step needs an experiment, and cannot be drawn from a table file. To draw one step "
+            "of a table, name the step in y, as in 'NAME[10]'"
+        )
+    clock = None if x == STEP else x
+    if x is None or source.steps_of is None or (clock and not _may_be_clock(figure, source)):
+        return None
+    series = series_names(source, selected(source.settings, figure.where))
+    of_panels = [
+        _entries(panel, source) or _first_series(source, series, clock) for panel in panels
+    ]
+    if clock is not None and not _are_series(
+        [e for own in of_panels for e in own], clock, series, source
+    ):
+        return None
+    if not all(of_panels):
+        return [None] * len(panels)
+    arrangement, controls = placed(figure, source.points, source.settings, x_is_factor=False)
+    subjects = []
+    for panel, own in zip(panels, of_panels, strict=True):
+        _expect_suitable(panel, own, is_of_category=False)
+        entries = entries_over_time(own, series, source, clock)
+        is_plain = len(entries) == 1 and controls is None
+        title = "" if is_plain else some(list(panel.y) or [entries[0].name])
+        subjects.append(Subject(source, arrangement, entries, title, controls, figure.log))
+    every = tuple(dict.fromkeys(entry for subject in subjects for entry in subject.entries))
+    whole = replace(subjects[0], entries=every)
+    courses = TimeCourses(whole, series, clock, is_stacked=figure.kind == "shares")
+    if clock is not None and not courses.is_clock_right:
+        return None
+    return courses.tables(subjects)
+
+
+def _may_be_clock(figure: Figure, source: Source) -> bool:
+    assert figure.x is not None
+    return (
+        figure.kind in (None, "line", "shares")
+        and not is_factor(figure.x, source.settings)
+        and is_named_like_a_time(figure.x, source)
+    )
+
+
+def _are_series(
+    entries: Sequence[Entry], clock: str, series: Sequence[str], source: Source
+) -> bool:
+    """Return whether a clock is a series, and the entries need only series and settings."""
+    operands = {
+        name for entry in entries for name in values.formula_of(entry.name, series).operands
+    }
+    results = {name for name in operands if not is_numeric_setting(source.runs, name)}
+    return bool(entries) and {clock, *results} <= {*series}
+
+
+def _first_series(source: Source, series: Sequence[str], clock: str | None) -> list[Entry]:
+    """Return the series behind the first outcome that has one, or else the first series."""
+    defined = source.meanings.defined
+    metrics = (defined[name].formula if name in defined else name for name in source.outcomes)
+    behind = [*filter(None, (series_behind(metric, series) for metric in metrics)), *series]
+    return [Entry(name, name) for name in behind if name != clock][:1]
