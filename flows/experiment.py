@@ -34,12 +34,14 @@ from typing import NoReturn
 
 from quorumlab.flows.failed_extension import extension_failed, way_back
 from quorumlab.flows.lost_tables import restore_lost_tables
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
+from quorumlab.sim_core.text.causes import last_printed_error
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.failures import can_debug, debug_command
 from quorumlab.tasks.execution.orchestrator import Orchestrator
@@ -264,12 +266,27 @@ def _why_unfinished(outcome: Outcome) -> str:
         advice = f"To run them all: quorumlab resume {outcome.name}"
         if counts["failed"] and not counts["finished"]:
             advice = f"The first runs of every point failed in the same way. {advice}"
+    if _fail_only_with_large_seeds(records):
+        advice = (
+            "Only runs with a seed of 2^31 or more have failed. If that is too large for the model, "
+            f"as for R or Java, set seed_type=int31. {advice}"
+        )
     first_with_error = next((r for r in records if r.error), None)
     reason = ""
     if first_with_error is not None and first_with_error.error:
         first_line = first_with_error.error.partition("\n")[0]
+        if "exit code" in first_line and (printed := last_printed_error(first_with_error.error)):
+            first_line += f" ({printed})"
         reason = (
             f"; first: run {first_with_error.run_id[:12]} ({first_with_error.label}): {first_line}"
         )
     summary = ", ".join(parts) or "validation refused"
     return f"{summary} of {counts['planned']} runs{reason}. {advice}"
+
+
+def _fail_only_with_large_seeds(records: Sequence[RunRecord]) -> bool:
+    """Return whether a program has failed with all its large seeds, and with no small one."""
+    failed = [run for run in records if run.state == State.FAILED]
+    large = [run for run in records if run.state in ENDED and (run.model_seed or 0) >= 2**31]
+    has_exited = all("exit code" in (run.error or "") for run in failed)
+    return bool(failed) and has_exited and failed == large

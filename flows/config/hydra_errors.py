@@ -113,7 +113,9 @@ def _describe_hydra(error: Exception) -> str:
     if (unknown := UNKNOWN_KEY.search(text)) is not None:
         key = unknown[1]
         hint = "quorumlab run --cfg job shows all keys"
-        if key.isidentifier() and files_of(key) and key not in known_keys():
+        if key == "python":
+            hint = "--python is for a model of your own, so name that with --model"
+        elif key.isidentifier() and files_of(key) and key not in known_keys():
             hint = did_you_mean([f"+{key}=NAME"])
         elif owners := owners_of(key):
             hint = f"only {', '.join(owners)} has it"

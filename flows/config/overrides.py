@@ -32,6 +32,7 @@ from quorumlab.sim_core.runs.formulas import (
     with_quoted_formulas,
 )
 from quorumlab.sim_core.text.messages import shown
+from quorumlab.sim_core.text.yaml_limits import decoded
 from quorumlab.sim_core.user_models.model_process.calling.loading import is_script, parts_of
 
 STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
@@ -346,7 +347,7 @@ def choices_of(group: str, below: str = "") -> list[str]:
     names = [
         prefix + name
         for name, file in files_of(f"{group}/{prefix}").items()
-        if group != "model" or IS_MODEL.search(file.read_text("utf-8-sig", errors="replace"))
+        if group != "model" or IS_MODEL.search(decoded(file.read_bytes()))
     ]
     installed = (
         model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()

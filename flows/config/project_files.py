@@ -32,7 +32,7 @@ from quorumlab.flows.config.search_path import (
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.formulas import NEEDS_QUOTES, START
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
-from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.text.yaml_limits import decoded, open_yaml
 
 BASE = "quorumlab"
 """An alias of the package's `config.yaml`, so that a user's `config.yaml` can extend it."""
@@ -79,9 +79,7 @@ class ProjectSource(FileConfigSource):
             return name == BASE
         if name != "config" or is_config_path(folder):
             return True
-        return bool(
-            IS_OURS.search((folder / "config.yaml").read_text("utf-8-sig", errors="replace"))
-        )
+        return bool(IS_OURS.search(decoded((folder / "config.yaml").read_bytes())))
 
     def load_config(self, config_path: str) -> ConfigResult:
         """Read a file.
@@ -95,8 +93,10 @@ class ProjectSource(FileConfigSource):
             return FileConfigSource("main", str(CONF)).load_config("config")
         note_file(file)
         try:
-            text = open_yaml(file).read()
-            result = super().load_config(config_path)
+            stream = open_yaml(file)  # Hydra itself reads only UTF-8
+            text = stream.getvalue()
+            source = f"{self.scheme()}://{self.path}"
+            result = ConfigResult(self.provider, source, OmegaConf.load(stream), {"package": None})
         except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
             raise unreadable(file, error) from error
         if header := HEADER.search(text):

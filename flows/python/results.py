@@ -195,7 +195,7 @@ class Results(RunData, ResultCharts):
         if len(distinct_names) > 1:
             raise UserError(
                 f"plot draws one metric or chart, but got {listed(list(map(str, distinct_names)))}. To put charts side by "
-                "side, join them with |"
+                "side, write (first | second).resolve_scale(color='independent')"
             )
         figure = validated(Figure, {**fields, **slices, "y": next(iter(distinct_names), None)})
         if not (fields or slices) and len(figure.y) == 1 and figure.y[0] in self._metrics():

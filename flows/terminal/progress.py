@@ -47,11 +47,14 @@ from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PointRuns
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import counted
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 
+MOST_ERRORS = 5
+"""So many different causes of failure are printed."""
 MAX_BARS = 8
 MAX_CHANGES = 6
 LINES_BELOW = 8
@@ -242,16 +245,25 @@ class Terminal(ProgressListener):
         return f"{self._n_ended} of {self._n_runs} runs{failed}"
 
     def ended(self, run_key: str, error: str | None) -> None:
-        """Count an ended run. Print its error, unless the same error was already printed."""
+        """Count an ended run. Print its error, unless one with the same cause was already printed."""
         with self._lock:
             self._open.pop(run_key, None)
             self._n_ended += 1
             self._n_failed += bool(error)
             if self._has_one_bar and self._known_errors:  # the study's result reports all failures
                 return
-            if error and (first_line := error.partition("\n")[0]) not in self._known_errors:
-                self._known_errors.add(first_line)
-                self.console.print(f"[red]run {run_key[:12]} failed:[/] {escape(error)}")
+            if not error or cause_of(error) in self._known_errors:
+                return
+            if len(self._known_errors) < MOST_ERRORS:
+                self.console.print(
+                    f"[red]run {run_key[:12]} failed:[/] {escape(error)}", soft_wrap=True
+                )
+            elif len(self._known_errors) == MOST_ERRORS:
+                self.console.print(
+                    "[red]further runs have other errors,[/] which quorumlab status lists"
+                )
+            if len(self._known_errors) <= MOST_ERRORS:
+                self._known_errors.add(cause_of(error))
 
     def reused(self, run_key: str) -> None:
         """Record that another command has finished a run, and count its remaining steps as done."""

@@ -248,7 +248,7 @@ class _Parser:
         return _Operation(function, tuple(arguments))
 
     def _operand(self) -> str:
-        if self.rest.startswith("`"):
+        if self.rest.startswith("`") and not re.match(r"`[^`]+`\[", self.rest):
             name, closing, _ = self.rest[1:].partition("`")
             if not (name and closing):
                 raise self.error("a name between two backticks")

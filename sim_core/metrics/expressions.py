@@ -243,9 +243,9 @@ def parse_threshold(text: str) -> Threshold | None:
     (Threshold(metric='max(ill)', operator='>', number=200.0), None)
     """
     if lacking := re.fullmatch(rf"{MISSING}\((.+)\)", text, re.DOTALL):
-        return Threshold(lacking[1].strip(), MISSING, math.nan)
+        return Threshold(_name(lacking[1]), MISSING, math.nan)
     found = CONDITION.fullmatch(text)
-    return Threshold(found[1].strip(), found[2], float(found[3])) if found else None
+    return Threshold(_name(found[1]), found[2], float(found[3])) if found else None
 
 
 def in_group(metric: str, column: str, value: str) -> str:
@@ -289,7 +289,7 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
         if (found := AT_STEP.fullmatch(text.strip())) is None:
             return None
         step = int(found[2])
-        return Expression(AT, found[1].strip(), (step, step + 1 or None))
+        return Expression(AT, _name(found[1]), (step, step + 1 or None))
     function, name = call.groups()
     window = None
     condition = None
@@ -307,4 +307,15 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
         start, stop = (None if part is None else int(part) for part in found.group(2, 3))
         name = found[1]
         window = (start, stop)
-    return Expression(function, name if name in known else name.strip(), window, condition, clock)
+    name = name if name in known else _name(name)
+    return Expression(function, name, window, condition, clock and _name(clock))
+
+
+def _name(text: str) -> str:
+    """Return the name in a part of an expression. It may stand in backticks, as in a formula.
+
+    >>> _name(" `per-capita` ")
+    'per-capita'
+    """
+    quoted = re.fullmatch(r"`([^`]+)`", text.strip())
+    return quoted[1] if quoted else text.strip()

@@ -13,6 +13,7 @@ from pydantic import ValidationError
 
 from quorumlab.sim_core.errors import ConfigurationError, HasPassword, UserError
 from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.text.causes import cause_of
 
 MAX_SHOWN = 80
 SHOWN_END = 16
@@ -159,15 +160,15 @@ def listed(texts: Sequence[str]) -> str:
 
 
 def once_in_full(error: str, known: set[str]) -> str:
-    r"""Return an error in full the first time, then only its first line. Updates `known`.
+    r"""Return the first error of each cause in full, and of others the first line. Updates `known`.
 
     >>> known = set()
     >>> [once_in_full("ValueError: no\n  model.py:3", known) for _ in range(2)]
     ['ValueError: no\n  model.py:3', 'ValueError: no']
     """
-    first = error.partition("\n")[0]
-    shown = first if first in known else error
-    known.add(first)
+    cause = cause_of(error)
+    shown = error.partition("\n")[0] if cause in known else error
+    known.add(cause)
     return shown
 
 

@@ -20,6 +20,7 @@ import yaml  # type: ignore[import-untyped]
 MAX_BYTES = 10 * 2**20
 MAX_VALUES = 100_000
 MAX_DEPTH = 50
+UNKNOWN = "\ufffd"
 MISTAKES = (
     (
         "[\xa0\u2000-\u200b\u202f\u3000]",
@@ -56,23 +57,44 @@ class Extent:
             )
 
 
+def decoded(content: bytes) -> str:
+    """Return the text of a file in UTF-8, UTF-16 or UTF-32. Other bytes become `UNKNOWN`.
+
+    One Windows code page cannot be told from another, and a wrong guess would silently change a value.
+    But such bytes do no harm in a comment, so `open_yaml` refuses them only elsewhere.
+    """
+    return content.decode(json.detect_encoding(content), errors="replace")
+
+
+def _expect_unicode(event: Any, content: bytes) -> None:
+    if not isinstance(event, yaml.ScalarEvent) or UNKNOWN not in event.value:
+        return
+    try:
+        content.decode(json.detect_encoding(content))
+    except UnicodeDecodeError:
+        raise ValueError(
+            "has a character that is not UTF-8, as from a Windows code page. Save the file as UTF-8"
+        ) from None
+
+
 def open_yaml(file: Path) -> io.StringIO:
     """Return the text of a YAML file that is within the limits, for a loader to read.
 
     Raises:
         OSError: it cannot be read.
-        ValueError: it is beyond a limit, or is not Unicode.
+        ValueError: it is beyond a limit, or a key or a value is not Unicode.
         YAMLError: it is not YAML.
     """
     with file.open("rb") as opened:
         content = opened.read(MAX_BYTES + 1)
     if len(content) > MAX_BYTES:
         raise ValueError(f"larger than {MAX_BYTES >> 20} MiB. Keep data in a file of its own")
-    stream = io.StringIO(content.decode(json.detect_encoding(content)))
+    stream = io.StringIO(decoded(content), newline=None)
     stream.name = str(file)  # for the parser's messages
     tally = _Tally()
     for event in _events(stream):
         try:
+            _expect_unicode(event, content)
             tally.count(event)
         except ValueError as error:
             raise ValueError(f"line {event.start_mark.line + 1}: {error}") from None

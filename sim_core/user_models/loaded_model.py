@@ -361,7 +361,7 @@ class LoadedModel:
         self._inherited = dict(os.environ)
         process = spare.resume(self._conditions()) if spare else self._forked_process()
         process = process or self._new_process({})
-        poll = SlowImport(process.stack, version.root) if reports_slow_import else lambda: None
+        poll = SlowImport(process.n_modules) if reports_slow_import else lambda: None
         try:
             process.describe(poll)
         except ModelFailed as error:

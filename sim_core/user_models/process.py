@@ -40,7 +40,7 @@ import psutil
 
 from quorumlab.sim_core.errors import ModelFailed, RunFailed
 from quorumlab.sim_core.model_interface.evidence import Look
-from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.text.causes import OUTPUT
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.user_models.model_process.position import (
@@ -60,7 +60,9 @@ log = logging.getLogger(__name__)
 WORKER = Path(__file__).with_name("model_process") / "__main__.py"
 POLL_SECONDS = 0.5
 """Interval between time and memory checks while waiting for the model."""
-MAX_SHOWN = 500
+MAX_SHOWN = 300
+MAX_LINES = 10
+"""An error shows so many of the last lines of output, each with at most `MAX_SHOWN` characters."""
 """Maximum characters of the model's output to include in an error."""
 DEFAULTS = {"MPLBACKEND": "Agg"}
 """Environment of a model, unless the user sets it. `plt.show()` must not wait for a window."""
@@ -319,6 +321,10 @@ class ModelProcess:
         """The steps that the current run has completed. Its responses may be behind."""
         return self._step[0]
 
+    def n_modules(self) -> int:
+        """Return the number of loaded modules while the model is being imported, and otherwise 0."""
+        return self._step[1]
+
     def look(self) -> Look:
         """Say where the current run stands. Any thread may ask."""
         return Look(self.step, self.stack, self._output.news())
@@ -333,8 +339,11 @@ class ModelProcess:
 
     def _with_output(self, error: str) -> str:
         """Append the end of the model's output during this run to an error message."""
-        text = self.printed(4 * MAX_SHOWN).decode(errors="replace").strip()[-MAX_SHOWN:]
-        return f"{error}\n  model output: {shortened(text, MAX_SHOWN)}" if text else error
+        printed = self.printed(4 * MAX_SHOWN * MAX_LINES).decode(errors="replace")
+        lines = [line for line in printed.splitlines() if line.strip()][-MAX_LINES:]
+        if len(lines) < 2:
+            return f"{error}\n  {OUTPUT} {_readable(lines[0]).strip()}" if lines else error
+        return "\n    ".join([f"{error}\n  {OUTPUT}", *map(_readable, lines)])
 
     def close(self) -> None:
         """Kill the process and its descendants."""
@@ -358,3 +367,9 @@ def _own_bytes(process: psutil.Process) -> int:
     except psutil.AccessDenied:  # macOS tells that only to root
         return int(process.memory_info().rss)
     return int(getattr(memory, "pss", memory.uss))
+
+
+def _readable(line: str) -> str:
+    """Return the end of a printed line, with its indentation and without control characters."""
+    shown = line[-MAX_SHOWN:].rstrip().expandtabs(4)
+    return "".join(c if c.isprintable() else repr(c)[1:-1] for c in shown)

@@ -436,8 +436,8 @@ class ExternalRun(SeparateProcess):
         seed = self._binding.seed_parameter
         if seed and "'int' object has no attribute" in error:
             yield f"If {seed} must be a generator, set seed_type=numpy or seed_type=random"
-        if self._seed >= 2**31 and (not self._binding.is_python or "Overflow" in error):
-            yield "If the seed is too large for the model, as for R or Java, set seed_type=int31"
+        if self._seed >= 2**31 and "Overflow" in error:  # other languages: see flows/experiment.py
+            yield "If the seed is too large for the model, set seed_type=int31"
         if "'str' object" in error:
             yield from (str(each) for each in self._call.warnings if each.code == TEXT_FOR_FUNCTION)
         if "'dict' object has no attribute" in error:

@@ -1,68 +1,47 @@
-"""Say where a slow import of the model stands, if the model's own top level is at work.
+"""Say that the import of a model is slow, if the model's own top level seems to be at work.
 
 A file without a main guard may run its author's whole study when it is imported. What it prints goes to a
-file, so the user would see nothing for hours. After `QUIET_SECONDS`, `SlowImport` therefore asks the model's
-process for its stack (`stacks.py`), and prints a line such as
+file, so the user would see nothing for hours. A library that is slow to import is no fault of the model, but
+it loads one module after another. So the model's process shows the number of its modules in shared memory
+(`model_process/position.py`), and a note is printed once that number has stood still for `QUIET_SECONDS`.
 
-    quorumlab: importing the model is still at paper.py:6: time.sleep(1)
-
-with the advice about the guard. A library that is slow to import is no fault of the model. In that case
-nothing is printed, and the process is asked again after twice the time.
+The note names no line. That would need a signal for the stack, and such a signal can crash a process that
+is importing: about one in 120 does on Python 3.13.0.
 """
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Callable
-from pathlib import Path
 
 from quorumlab.sim_core.text.early_warnings import note_early
-from quorumlab.sim_core.text.escaping import printable
 
 QUIET_SECONDS = 5.0
-CALL = re.compile(
-    r"^  (?P<file>.*?):(?P<line>\d+) in (?P<name>\S+): ?(?P<source>.*)$", re.MULTILINE
+NOTE = (
+    "the model's file is still being imported, though it has loaded no library for {seconds:g} s\n"
+    'If it runs a study of its own, stop with Ctrl-C and put that code under `if __name__ == "__main__":`'
 )
-"""A line of `stack_below`."""
-ADVICE = 'If that code runs a study of its own, stop with Ctrl-C and put it under `if __name__ == "__main__":`'
 
 
 class SlowImport:
     """Call this regularly while the model is imported. It prints at most once."""
 
-    def __init__(self, stack: Callable[[], str], root: Path) -> None:
-        """`stack` returns where the model's process stands, and `root` is the project's folder."""
-        self._stack = stack
-        self._root = root
-        self._began = time.monotonic()
-        self._due_seconds = QUIET_SECONDS
+    def __init__(
+        self, n_modules: Callable[[], int], clock: Callable[[], float] = time.monotonic
+    ) -> None:
+        """`n_modules` returns the number of modules during the import, and 0 before and after it."""
+        self._n_modules = n_modules
+        self._clock = clock
+        self._last = 0
+        self._since = clock()
+        self._is_said = False
 
     def __call__(self) -> None:
-        """Look at the import if that is due."""
-        seconds = time.monotonic() - self._began
-        if seconds < self._due_seconds:
-            return
-        self._due_seconds = 2 * seconds
-        place = own_line(self._stack(), self._root)
-        if place is not None:
-            self._due_seconds = float("inf")
-            note_early(f"importing the model is still at {place}\n{ADVICE}")
-
-
-def own_line(stack: str, root: Path) -> str | None:
-    """Return the line at the top level of a project's file that is running, unless a library is imported.
-
-    >>> own_line("  /study/paper.py:6 in <module>: sweep()", Path("/study"))
-    'paper.py:6: sweep()'
-    """
-    main_thread = stack.partition("\n  in another thread or process:")[0]
-    top_levels = [call for call in CALL.finditer(main_thread) if call["name"] == "<module>"]
-    if not top_levels:
-        return None
-    call = top_levels[-1]
-    file = Path(call["file"])
-    is_own = file.is_relative_to(root) and "-packages" not in str(file.relative_to(root))
-    if not is_own or call["source"].startswith(("import ", "from ")):
-        return None
-    return printable(f"{file.relative_to(root)}:{call['line']}: {call['source']}")
+        """Print the note if it is due."""
+        n_modules = self._n_modules()
+        if n_modules != self._last:
+            self._last = n_modules
+            self._since = self._clock()
+        elif n_modules and not self._is_said and self._clock() - self._since >= QUIET_SECONDS:
+            self._is_said = True
+            note_early(NOTE.format(seconds=QUIET_SECONDS))

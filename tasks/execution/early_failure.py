@@ -1,7 +1,7 @@
 """Abandon an experiment whose first runs all fail with the same error.
 
 Without this check, a mistake in the model could make 10,000 runs fail one after the other. If all
-runs of the first batch fail, and their errors have the same first line, only the first replicates
+runs of the first batch fail, and their errors have the same cause, only the first replicates
 of each point stay in the schedule. As soon as any run succeeds or fails with a different error, the
 removed runs return to the schedule. If that never happens, the removed runs remain in the state
 `planned`.
@@ -22,6 +22,7 @@ import math
 from collections.abc import Mapping, Sequence
 
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.tasks.execution.schedule import Schedule
 
 FIRST_RUNS = 10
@@ -49,7 +50,7 @@ class EarlyFailure:
             errors: Maps the key of each run in the batch to its error, or to None on success.
         """
         is_first = not self._outcomes
-        self._outcomes |= {error and error.partition("\n")[0] for error in errors.values()}
+        self._outcomes |= {error and cause_of(error) for error in errors.values()}
         if None in self._outcomes or len(self._outcomes) > 1:
             waiting.add(self._held)
             self._held = []

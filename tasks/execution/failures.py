@@ -13,6 +13,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.session import Session
 
@@ -44,11 +45,11 @@ class Failures:
         Do nothing if the same error was already reported, or if `MAX_TOLD` errors have been.
         """
         session = self._session
-        first_line = error.partition("\n")[0]
+        cause = cause_of(error)
         with self._lock:
-            if first_line in self._reported or len(self._reported) >= MAX_TOLD:
+            if cause in self._reported or len(self._reported) >= MAX_TOLD:
                 return
-            self._reported.add(first_line)
+            self._reported.add(cause)
         (row,) = session.ledger.runs_of(session.name, keys=[spec.run_key])
         text = f"run {spec.run_key[:12]} ({label_of(session.experiment(), row)}) failed: {error}"
         if can_debug(spec.config):

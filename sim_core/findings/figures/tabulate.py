@@ -90,7 +90,7 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
         source if runs is source.runs else replace(source, runs=runs),
         arrangement,
         tuple(entries),
-        "" if is_plain else title,
+        "" if is_plain else _title(title, figure),
         controls,
         figure.log,
         notes,
@@ -106,6 +106,10 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if figure.kind == "heatmap":
         return over_factors(subject, "map")
     return over_factors(subject, "curves" if arrangement.layout.is_grid else "scatter")
+
+
+def _title(names: str, figure: Figure) -> str:
+    return f"{names}, relative to the control" if figure.relative_to else names
 
 
 def _entries(figure: Figure, source: Source) -> list[Entry]:
@@ -187,7 +191,7 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
         _expect_suitable(panel, own, is_of_category=False)
         entries = entries_over_time(own, series, source, clock)
         is_plain = len(entries) == 1 and controls is None
-        title = "" if is_plain else some(list(panel.y) or [entries[0].name])
+        title = "" if is_plain else _title(some(list(panel.y) or [entries[0].name]), panel)
         subjects.append(Subject(source, arrangement, entries, title, controls, figure.log))
     every = tuple(dict.fromkeys(entry for subject in subjects for entry in subject.entries))
     whole = replace(subjects[0], entries=every)

@@ -140,7 +140,7 @@ class Command:
         patterns = request["collect"]["patterns"]
         command, variables = command_of(self.text, request)
         files.forget()
-        printed = _run(command, variables, report)
+        printed = _run(self.text, command, variables, report)
         for path in _only_appended_to(command):
             files.note_output(path, is_appended=True)
         found = file.read(report) if file else parse_printed(printed, report, patterns)
@@ -165,7 +165,7 @@ def _only_appended_to(command: str) -> list[Path]:
     ]
 
 
-def _run(command: str, variables: dict[str, str], report: Report) -> str:
+def _run(template: str, command: str, variables: dict[str, str], report: Report) -> str:
     """Run a command, pass on what it prints, and return the end of that."""
     chunks: deque[bytes] = deque()
     size = 0
@@ -182,7 +182,9 @@ def _run(command: str, variables: dict[str, str], report: Report) -> str:
             while kept > MAX_BYTES:
                 kept -= len(chunks.popleft())
     if process.returncode != 0:
-        raise Unusable(f"exit code {process.returncode} from {command}")
+        # The first line is the same for all runs, so that their errors are shown once.
+        filled = "" if command == template else f"\n  command: {command}"
+        raise Unusable(f"exit code {process.returncode} from {template}{filled}")
     text = b"".join(chunks).decode(errors="replace")
     if kept == size:
         return text

@@ -39,6 +39,7 @@ import os
 import re
 import sys
 import tempfile
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -254,7 +255,9 @@ def _may_set_variables(source: bytes, *, is_executed: bool) -> bool:
     if source.lstrip().startswith(b"{"):  # a notebook
         return True
     try:
-        tree = ast.parse(source)
+        with warnings.catch_warnings():  # the model may not even import this file
+            warnings.simplefilter("ignore")
+            tree = ast.parse(source)
     except (SyntaxError, ValueError):  # such as a template, which a run completes
         return True
     nodes = list(ast.walk(tree))

@@ -19,7 +19,8 @@ POSITION = "QUORUMLAB_POSITION"
 """The variable with the folder of both files. `startup/sitecustomize.py` reads it too."""
 STEP = "step"
 STACK = "stack"
-STEP_BYTES = 8
+STEP_BYTES = 16
+"""The file `STEP` has two integers: the step, and the number of modules while the model is imported."""
 STACK_SIGNAL = signal.SIGURG
 """A process without a handler ignores it."""
 
@@ -28,7 +29,7 @@ _stack_files: list[int] = []
 
 
 def step_counter(folder: Path) -> memoryview:
-    """Return the one integer that quorumlab and the model's process share."""
+    """Return the integers that quorumlab and the model's process share."""
     with (folder / STEP).open("r+b") as file:
         return memoryview(mmap.mmap(file.fileno(), STEP_BYTES)).cast("q")
 
@@ -48,3 +49,9 @@ def note_step(step: int) -> None:
     """Say how many steps the run has completed."""
     for counter in _counters:
         counter[0] = step
+
+
+def note_modules(n_modules: int) -> None:
+    """Say how many modules are loaded while the model is imported, or 0 afterwards (`slow_import.py`)."""
+    for counter in _counters:
+        counter[1] = n_modules

@@ -25,7 +25,6 @@ unless `check_seed=false`.
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Callable, Collection, Generator
 from contextlib import closing
@@ -37,6 +36,7 @@ from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.runs.same_run import LENGTH, RunContent, compare_contents
+from quorumlab.sim_core.text.causes import last_printed_error
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Binding
@@ -70,7 +70,6 @@ OWN_WAY_SECONDS = 0.5
 STEP = "the step"
 """Key of a step's number among its metrics."""
 SHOWN = 3
-LAST_ERROR = re.compile(r"\b\w+Error: .*?(?= \w+Error: |$)")
 
 
 class Check:
@@ -143,8 +142,7 @@ class Check:
             else:
                 differences, compared = self._compare(done, self._repeat(done, ask))
         except (ModelFailed, RunTimeout) as error:
-            first, _, rest = error.problem.partition("\n")
-            reason = "".join(LAST_ERROR.findall(rest)[-1:]) or first
+            reason = last_printed_error(error.problem) or error.problem.partition("\n")[0]
             text = "The seed could not be checked, because a repeat failed: {subjects}"
             return {"warnings": [Doubt("seed-unchecked", text, (reason,)).to_json()]}
         left_out = sorted(_defined(done["metrics"]) - compared)

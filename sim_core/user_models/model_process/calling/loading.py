@@ -29,6 +29,7 @@ from typing import Any
 from ..forking import descriptors
 from ..hooks import before_call, when_imported
 from ..libraries import copy
+from ..position import note_modules
 from ..protocol import PACKAGE_FOLDER, is_own_file
 from ..startup._quorumlab_links import is_in_copy
 
@@ -197,10 +198,12 @@ class ImportWatch:
         when_imported("threading", lambda module: self._watch(module.Thread, "start", self._made))
         when_imported("numpy.random", self._watch_numpy)
         sys.addaudithook(self._audit)
+        note_modules(len(sys.modules))
         return self
 
     def __exit__(self, *_: object) -> None:
         self._is_active = False
+        note_modules(0)
         for undo in self._undo:
             undo()
 
@@ -217,7 +220,9 @@ class ImportWatch:
         self._watch(getattr(module, "bit_generator", None), "randbits", self._made)
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if self._is_active and event in ("open", "os.mkdir"):
+        if self._is_active and event == "import":
+            note_modules(len(sys.modules))
+        elif self._is_active and event in ("open", "os.mkdir"):
             is_write = event == "os.mkdir" or arguments[2] & (os.O_WRONLY | os.O_RDWR)
             if is_write:
                 self._made()

@@ -45,7 +45,7 @@ OUTPUT_CUT = doubt(
     "output-cut", f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read."
 )
 MAX_LINE = 1_000
-SEPARATOR = re.compile(r"=|(?<!\d):|:(?!\d\d)")
+SEPARATOR = re.compile(r":?=|(?<!\d):|:(?!\d\d)")
 """What stands between a name and its value, unlike the colon in 12:30."""
 END_OF_PAIR = re.compile(
     rf"([:=]\s*{NUMBER}(?:{UNIT})?)(?:( [^\d:=,;|]*)?(?:\s*\|+|[,;\t])\s*|\s+)(?=[^\W\d][^:=,]*[:=])",

@@ -2,6 +2,7 @@
 
 import re
 
+import psutil
 import pytest
 
 from quorumlab.sim_core.user_models import slow_import
@@ -38,7 +39,8 @@ def test_a_function_is_swept_by_its_name():
 
 def test_a_study_at_the_top_level_is_reported_once(monkeypatch):
     monkeypatch.setattr(slow_import, "QUIET_SECONDS", 0.1)
-    write({"paper.py": "import time\ndef trial(): return 1\ntime.sleep(2.5)\n"})
+    monkeypatch.setattr(psutil.Process, "send_signal", lambda *_: pytest.fail("sent a signal"))
+    write({"paper.py": "import time\ndef trial(): return 1\ntime.sleep(1.5)\n"})
     said = ran("--model", "paper.py:trial", *ONE_RUN).said
-    assert said.count("importing the model is still at paper.py:3: time.sleep(2.5)") == 1
+    assert said.count("the model's file is still being imported") == 1
     assert 'if __name__ == "__main__":' in said

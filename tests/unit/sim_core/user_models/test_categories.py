@@ -1,7 +1,6 @@
 """Strings and enums are read as categories of a run, and as states of agents."""
 
 import enum
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -10,7 +9,6 @@ from quorumlab.sim_core.user_models.model_process.calling.stepping import Steppe
 from quorumlab.sim_core.user_models.model_process.reading.report import Report
 from quorumlab.sim_core.user_models.model_process.reading.text import parse_printed
 from quorumlab.sim_core.user_models.script.parts.reading import look_up, summary
-from quorumlab.sim_core.user_models.slow_import import own_line
 
 Weather = enum.Enum("Weather", "DRY WET")
 Role = enum.IntEnum("Role", "UNAWARE TELLING BORED", start=0)
@@ -90,17 +88,3 @@ def test_the_plain_script_counts_states_too():
 def test_a_printed_pair_ends_at_two_bars():
     text = "Heat: 800 || Hours: 8\nStrength: 80.5"
     assert parse_printed(text, Report()) == {"Heat": 800, "Hours": 8, "Strength": 80.5}
-
-
-@pytest.mark.parametrize(
-    ("calls", "expected"),
-    [
-        (["/p/m.py:9 in <module>: sweep()", "/p/m.py:4 in sweep: go()"], "m.py:9: sweep()"),
-        (["/p/m.py:1 in <module>: import b", "/p/b.py:3 in <module>: go()"], "b.py:3: go()"),
-        (["/p/m.py:1 in <module>: import torch"], None),
-        (["/p/m.py:5 in <module>: setup()", "/lib/torch.py:3 in <module>: load()"], None),
-        (["/p/.venv/site-packages/torch.py:3 in <module>: load()"], None),
-    ],
-)
-def test_a_slow_import_is_blamed_only_on_the_top_level_of_own_files(calls, expected):
-    assert own_line("\n".join(f"  {call}" for call in calls), Path("/p")) == expected
