@@ -6,9 +6,13 @@ which any run has a value, or the times of a clock. Later passes yield a few run
 at each place of that grid. Small experiments are kept in memory, and are read only once.
 
 - **Steps.** A run that stopped early keeps its final value (see `curves.py`). Each series has its own
-  grid, so a census of 60 days is not stretched by a log of 3,000 patients.
+  grid, so a census of 60 days is not stretched by a log of 3,000 patients. A model may collect every fifth
+  step, and once more when it stops. Such an extra step is left out, since only the stopped runs have it.
 - **A clock.** Each value lasts until the next event. For example, a run with the times 0, 2.5, 4 and the
-  queue lengths 1, 3, 2 has the values 1, 1, 3, 2, 2 on the grid 0, 2, 3, 4, 5.
+  queue lengths 1, 3, 2 has the values 1, 1, 3, 2, 2 on the grid 0, 2, 3, 4, 5. A point has values only while
+  all its runs have: from the latest first event, until the first run has used up its steps. Otherwise the
+  mean would be that of the early or the slow runs. A function does not say why its log ends, so its point
+  ends with its last event.
 
 Final values are carried before any formula is computed, so that `burnt / step` goes on falling after a
 fire has ended.
@@ -16,7 +20,9 @@ fire has ended.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+import math
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from functools import reduce
 from typing import NamedTuple
 
@@ -28,8 +34,12 @@ from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE, StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.running_sums import Flags, final_values
 
-MAX_TIMES = 1_000
+Steps = np.typing.NDArray[np.intp]
+MOST_TIMES = 20_000
 """If a clock has more different times, its grid has this many at even distances."""
+FEWEST_TIMES = 1_000
+TIMES_OF_ALL_POINTS = 2_000_000
+"""With many points, the grid has fewer times, down to `FEWEST_TIMES`."""
 
 
 class Batch(NamedTuple):
@@ -51,6 +61,15 @@ class Batch(NamedTuple):
         """Return some of the runs."""
         series = {name: values[runs] for name, values in self.series.items()}
         return Batch(self.records[runs], series, self.lengths[runs], self.ends[runs])
+
+
+@dataclass
+class _Span:
+    """The times at which all runs of a point have a value."""
+
+    begin: float = -math.inf
+    last_event: float = -math.inf
+    end_of_steps: float = math.inf
 
 
 class AlignedRuns:
@@ -77,10 +96,20 @@ class AlignedRuns:
         """The series that end in another row than the clock, in some run that has both."""
         self.is_carried: set[str] = set()
         """The series in which `values` has carried a final value forward."""
-        self._recorded: dict[str, dict[str, Flags]] = {}
-        """By series and label, whether any run has a value at each step."""
+        self.has_all_times = True
+        """Whether the clock's grid has the time of every event."""
+        self.n_with_events = 0
+        """The number of runs whose clock has a value."""
+        self.is_cut = False
+        """Whether some point lacks values at times at which only some of its runs have them."""
+        self._collected: dict[str, dict[str, Flags]] = {}
+        """By series and label, whether a run has a value at each step that is not its final one."""
+        self._lasts: dict[str, dict[str, int]] = {}
+        """By series and label, the last step with a value."""
+        self._spans: dict[str, _Span] = {}
         self._times: Values = np.empty(0)
-        self._has_many_times = False
+        n_times = TIMES_OF_ALL_POINTS // max(1, len(self._points))
+        self._most_times = max(FEWEST_TIMES, min(MOST_TIMES, n_times))
         self._kept: list[Batch] | None = None
         kept = []
         n_values = 0
@@ -100,37 +129,57 @@ class AlignedRuns:
             yield Batch(part.records, series, part.lengths, part.ends)
 
     def _survey(self, batch: Batch) -> None:
+        n_rows = {name: _n_rows(values) for name, values in batch.series.items()}
         for name, values in batch.series.items():
-            points = self._recorded.setdefault(name, {})
-            has_value = np.asarray(~np.isnan(values).all(axis=0))
-            points[batch.label] = _either(points.get(batch.label, has_value), has_value)
+            is_early = np.arange(1, values.shape[1] + 1) < n_rows[name][:, np.newaxis]
+            is_collected = np.asarray((is_early & ~np.isnan(values)).any(axis=0))
+            points = self._collected.setdefault(name, {})
+            points[batch.label] = _either(points.get(batch.label, is_collected), is_collected)
+            lasts = self._lasts.setdefault(name, {})
+            lasts[batch.label] = max(lasts.get(batch.label, -1), int(n_rows[name].max()) - 1)
         if self.clock is not None and self.clock in batch.series:
-            times = batch.series[self.clock]
-            self.does_clock_fall |= bool((times < np.fmax.accumulate(times, axis=1)).any())
-            n_times = _n_rows(times)
-            for name, values in batch.series.items():
-                n_values = _n_rows(values)
-                if ((n_values > 0) & (n_values != n_times)).any():
+            self._survey_times(batch, batch.series[self.clock])
+            for name, own in n_rows.items():
+                if ((own > 0) & (own != n_rows[self.clock])).any():
                     self.of_other_length.add(name)
-            self._times = np.union1d(self._times, times[np.isfinite(times)])
-            if len(self._times) > MAX_TIMES:
-                self._has_many_times = True
-                self._times = self._times[[0, -1]]
+
+    def _survey_times(self, batch: Batch, times: Values) -> None:
+        self.does_clock_fall |= bool((times < np.fmax.accumulate(times, axis=1)).any())
+        is_time = np.isfinite(times)
+        self._times = np.union1d(self._times, times[is_time])
+        if len(self._times) > self._most_times:
+            self.has_all_times = False
+            self._times = self._times[[0, -1]]
+        has_events = is_time.any(axis=1)
+        self.n_with_events += int(has_events.sum())
+        firsts = times.min(axis=1, where=is_time, initial=math.inf)
+        lasts = times.max(axis=1, where=is_time, initial=-math.inf)
+        span = self._spans.setdefault(batch.label, _Span())
+        span.begin = firsts.max(where=has_events, initial=span.begin)
+        span.last_event = lasts.max(initial=span.last_event)
+        is_used_up = has_events & (batch.lengths >= batch.ends)
+        span.end_of_steps = lasts.min(where=is_used_up, initial=span.end_of_steps)
 
     def has_steps(self, name: str) -> bool:
         """Return whether a series has a value after the first step. A single number is stored there."""
-        return any(flags[1:].any() for flags in self._recorded.get(name, {}).values())
+        return any(last > 0 for last in self._lasts.get(name, {}).values())
+
+    def _steps(self, name: str, labels: Iterable[str]) -> Steps:
+        """Return the steps at which some points have collected a series, and their last ones."""
+        collected = self._collected.get(name, {})
+        labels = [label for label in labels if label in collected]
+        flags = reduce(_either, map(collected.__getitem__, labels), np.zeros(0, dtype=bool))
+        lasts = np.array([self._lasts[name][label] for label in labels], dtype=np.intp)
+        return np.union1d(np.flatnonzero(flags), lasts[lasts >= 0])
 
     def grid(self, names: Collection[str]) -> Values:
-        """Return the steps at which all of some series have a value in some run, or the clock's times."""
-        if self.clock is not None:
-            if self._has_many_times:
-                return np.linspace(self._times[0], self._times[-1], MAX_TIMES)
+        """Return the steps at which all of some series have a value in some point, or the clock's times."""
+        if self.clock is None:
+            steps = reduce(np.intersect1d, (self._steps(name, self._points) for name in names))
+            return np.union1d(steps, steps[before_gaps(steps)] + 1).astype(np.float64)
+        if self.has_all_times:
             return self._times
-        nowhere = np.zeros(0, dtype=bool)
-        recorded = (reduce(_either, self._recorded.get(n, {}).values(), nowhere) for n in names)
-        steps = reduce(np.intersect1d, map(np.flatnonzero, recorded))
-        return np.asarray(_with_gaps(steps), dtype=np.float64)
+        return np.linspace(self._times[0], self._times[-1], self._most_times)
 
     def batches(self, labels: Collection[str], n_places: int) -> Iterator[Batch]:
         """Yield the runs of some points, point by point, in batches that fit on a grid of `n_places`."""
@@ -151,15 +200,13 @@ class AlignedRuns:
             self._fill_times(found, batch, name, grid)
         return found
 
-    def _fill_steps(
-        self, found: Values, batch: Batch, name: str, steps: np.typing.NDArray[np.intp]
-    ) -> None:
+    def _fill_steps(self, found: Values, batch: Batch, name: str, steps: Steps) -> None:
         values = batch.series[name]
         n_stored = np.searchsorted(steps, values.shape[1])
         found[:, :n_stored] = values[:, steps[:n_stored]]
-        # Between the collections of a point, a mean of the runs that have stopped would mislead.
-        own = np.flatnonzero(self._recorded[name].get(batch.label, ()))
+        own = self._steps(name, [batch.label])
         is_collected = np.isin(steps, own) | (steps > own.max(initial=-1))
+        found[:, ~is_collected] = np.nan
         final, first = (each[:, np.newaxis] for each in final_values(values, batch.lengths))
         stands_in = is_collected & (first <= steps) & (steps < batch.ends[:, np.newaxis])
         stands_in &= ~np.isnan(final)
@@ -172,30 +219,31 @@ class AlignedRuns:
         runs = zip(batch.series[self.clock], batch.series[name], strict=True)
         for row, (times, values) in enumerate(runs):
             is_event = np.isfinite(times) & ~np.isnan(values)
-            if not is_event.any():
-                continue
-            latest = np.searchsorted(times[is_event], grid, side="right") - 1
-            found[row] = np.where(latest >= 0, values[is_event][latest], np.nan)
-            is_later = grid > np.nanmax(times)
-            if batch.lengths[row] >= batch.ends[row]:  # it has used up its steps, and not ended
-                found[row, is_later] = np.nan
-            elif is_later.any():
-                self.is_carried.add(name)
+            if is_event.any():
+                latest = np.searchsorted(times[is_event], grid, side="right") - 1
+                found[row] = np.where(latest >= 0, values[is_event][latest], np.nan)
+        span = self._spans[batch.label]
+        has_steps = batch.records[0].horizon > 1
+        found[:, grid > (span.end_of_steps if has_steps else span.last_event)] = np.nan
+        is_early = grid < span.begin
+        self.is_cut |= span.end_of_steps < span.last_event or not np.isnan(found[:, is_early]).all()
+        found[:, is_early] = np.nan
 
 
-def _with_gaps(steps: np.typing.NDArray[np.intp]) -> np.typing.NDArray[np.intp]:
-    """Add one step of each gap in a dense series, so that a curve is broken there.
+def before_gaps(steps: Values | Steps) -> Steps:
+    """Return the index of each step after which a regular series pauses, so that its curve is broken.
 
-    >>> _with_gaps(np.array([0, 1, 2, 7, 8])).tolist(), _with_gaps(np.array([0, 5, 10])).tolist()
-    ([0, 1, 2, 3, 7, 8], [0, 5, 10])
+    The distances of a sparse series are no gaps, or its single values could not be seen.
+
+    >>> before_gaps(np.array([0, 1, 2, 7, 8])).tolist(), before_gaps(np.array([0, 1, 2, 10, 20])).tolist()
+    ([2], [])
     """
     distances = np.diff(steps)
-    if not len(distances) or np.median(distances) > 1:
-        return steps
-    return np.union1d(steps, steps[:-1][distances > 1] + 1)
+    before = distances[:-2]
+    return np.flatnonzero((before == distances[2:]) & (distances[1:-1] > before)) + 1
 
 
-def _n_rows(values: Values) -> np.typing.NDArray[np.intp]:
+def _n_rows(values: Values) -> Steps:
     """Return the number of rows up to the last value of each run."""
     rows = np.arange(1, values.shape[1] + 1)
     return np.asarray(np.where(np.isnan(values), 0, rows).max(axis=1))

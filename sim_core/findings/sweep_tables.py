@@ -149,7 +149,9 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     if first.column.is_derived and others:
         over = f", and{over}"
     title = f"{name}{over}, with a column for each {across.name}"
-    if repeated := [label for label, n in Counter(layout.labels).items() if n > 1]:
+    # A point that two parts share has a cell in each of them, and needs no explanation.
+    cells = Counter(zip(layout.labels, layout.parts or layout.labels, strict=True))
+    if repeated := list(dict.fromkeys(label for (label, _), n in cells.items() if n > 1)):
         title += (
             f". The mean of {some(repeated)} is repeated for each value of a setting that it lacks"
         )

@@ -34,6 +34,8 @@ from quorumlab.sim_core.tables.structure import Structure
 from quorumlab.sim_core.text.messages import listed
 
 LONG_COUNT = 5
+REPEATS = 1.5
+"""The values of a setting have at least so many rows on average."""
 MAX_GUESSES = 3
 IDS = ("id", "uid", "uuid")
 NO_POINTS = rf"{layouts.SEEDS}|{layouts.RUNS}|{FILE}|date|timestamp|(start|end)_time"
@@ -70,13 +72,11 @@ def points_of(
         ],
     ]
     found = _without_aliases(shape, next(filter(None, choices), []))
-    results = set(map(cells.find, request.figure.results))
-    planned = [
-        name for name in dict.fromkeys([*found, *choices[0], *numbers]) if name not in results
-    ]
+    planned = list(dict.fromkeys([*found, *choices[0], *numbers]))
     of_figure = settings_of_figure(cells, request, planned, runs)
-    if of_figure:  # a figure averages over any further setting, so none of them is ambiguous
-        return list(dict.fromkeys([*of_figure, *_without_aliases(shape, planned)]))
+    if of_figure:
+        further = [name for name in planned if _is_crossed(cells, shape, name, of_figure, runs)]
+        return list(dict.fromkeys([*of_figure, *_without_aliases(shape, further)]))
     enough = [
         name for name in found if runs and not shape.is_key(runs) and shape.is_key([name, *runs])
     ]
@@ -134,7 +134,7 @@ def settings_of_figure(
 ) -> list[str]:
     """Return the columns that a figure uses as settings. `points` are known to be settings already.
 
-    The column of `x` is a result only if it follows no plan, and the runs are told apart without it.
+    The column of `x` is a result only if it follows no plan, and the table has points without it.
     """
     figure = request.figure
     found = list(filter(None, map(cells.find, figure.settings)))
@@ -142,10 +142,31 @@ def settings_of_figure(
     if x is None:
         return found
     shape = Structure(cells.frame, cells.decimal)
-    repeats = 2 * shape.n_groups([x]) <= len(cells.frame) and _follows_a_plan(shape, x, runs)
-    has_runs = bool(request.points) or bool(runs and (points or found))
-    is_result = x in cells.numeric and x not in points and has_runs and not repeats
-    return found if is_result else [x, *found]
+    repeats = REPEATS * shape.n_groups([x]) <= len(cells.frame) and _follows_a_plan(shape, x, runs)
+    others = [name for name in dict.fromkeys([*found, *points]) if name != x]
+    repeats = repeats or bool(others and _is_crossed(cells, shape, x, others, ()))
+    is_setting = x in points or x not in cells.numeric or repeats or is_step_column(x)
+    return [x, *found] if is_setting or not (others or request.points) else found
+
+
+def is_step_column(name: str) -> bool:
+    """Return whether a column is named like one that counts the steps of a run."""
+    return bool(named(layouts.STEPS, [name]))
+
+
+def _is_crossed(
+    cells: Cells, shape: Structure, name: str, settings: Sequence[str], runs: Sequence[str]
+) -> bool:
+    """Return whether a figure may average over a column that it does not name.
+
+    A result such as the winner of a game repeats like a setting. But its values must not get equal weights,
+    and it shows that by being unevenly spread over the figure's settings, and by needing no runs of its own.
+    """
+    if runs and shape.varies(name, [*settings, *runs]):
+        return True
+    sizes = cells.frame.groupby(list(dict.fromkeys([*settings, name]))).size()
+    is_full = len(sizes) == shape.n_groups(settings) * shape.n_groups([name])
+    return is_full and sizes.nunique() == 1
 
 
 def text_settings(cells: Cells, names: Sequence[str], runs: Sequence[str]) -> list[str]:

@@ -20,7 +20,6 @@ class FigureColumns(NamedTuple):
     """Those that select points, or give them their colour or panel."""
     x: str | None = None
     """Usually a setting too. But a figure may also show one result over another."""
-    results: tuple[str, ...] = ()
 
 
 NO_FIGURE = FigureColumns()

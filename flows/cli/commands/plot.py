@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -9,6 +10,7 @@ from itertools import count
 from pathlib import Path
 
 from quorumlab.sim_core.analysis.frames import steps_in_parts
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts.of_table import draw
@@ -25,6 +27,7 @@ from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.runs.slices import conditions_of
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.tables.points import is_step_column
 from quorumlab.sim_core.tables.request import ROW, FigureColumns, Request
 from quorumlab.sim_core.tables.runs import results_of_table
 from quorumlab.tasks.read_table import read_tables
@@ -107,12 +110,10 @@ def chart_of_table(
         for texts in (figure.y, across)
     )
     selecting = [*conditions_of(figure.where), *conditions_of(figure.relative_to)]
-    named = FigureColumns(
-        (*figure.color, *figure.facet, *selecting),
-        next(iter(across), None),
-        tuple(name for name in of_y if name in figure.y),
-    )
-    request = replace(request, command=command, figure=named)
+    named = FigureColumns((*figure.color, *figure.facet, *selecting), next(iter(across), None))
+    taken = {*map(tables.find, (*named.settings, *across, *request.points))}
+    metrics = tuple(text for text in figure.y if text in columns and tables.find(text) not in taken)
+    request = replace(request, command=command, figure=named, metrics=metrics)
     table = results_of_table(tables, request)
     settings = table.runs[0].point
     results = [
@@ -123,6 +124,8 @@ def chart_of_table(
     ]
     if set(results) - {name for run in table.runs for name in run.metrics}:
         table = results_of_table(tables, replace(request, metrics=tuple(dict.fromkeys(results))))
+    if across and across[0] in settings and is_step_column(across[0]):
+        _expect_no_early_ends(table.runs, across[0])
     try:
         return draw(figure, Source(table.runs)), [*table.notes, *table.warnings]
     except UserError as error:
@@ -130,6 +133,19 @@ def chart_of_table(
             raise
         advice = "If that is another column of the table, add it to --point"
         raise UserError(error, code=error.code, advice=advice) from error
+
+
+def _expect_no_early_ends(runs: Sequence[RunRecord], step: str) -> None:
+    """Refuse a curve over the steps of a table if it would average only the runs that are still going."""
+    curves: dict[str, Counter[object]] = {}
+    for run in runs:
+        others = {name: value for name, value in run.point.items() if name != step}
+        curves.setdefault(str(others), Counter())[run.point[step]] += 1
+    if any(len(set(sizes.values())) > 1 for sizes in curves.values()):
+        raise UserError(
+            f"--x {step}: some runs have fewer steps than others, and a mean of the remaining runs "
+            "would mislead. Repeat each run's last row up to the last step, or draw a factor as --x"
+        )
 
 
 def _as_options(figure: Figure) -> list[str]:

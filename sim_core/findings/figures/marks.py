@@ -93,6 +93,11 @@ class Subject:
         """Whether each mark has several points."""
         return np.bincount(self.arrangement.marks, weights=self.is_first_of_point) > 1
 
+    @cached_property
+    def failed(self) -> set[str]:
+        """The points that have no finished run."""
+        return {*self.labels} - {run.label for run in self.source.finished}
+
     def all_notes(self, on_marks: Sequence[str], *more: str) -> tuple[str, ...]:
         """Return the lines below the title: one on the marks, and then the others."""
         controls = [self.controls.note] if self.controls else []
@@ -121,7 +126,10 @@ class MarkSums:
         """Start without cells."""
         self._subject = subject
         self._marks = subject.arrangement.marks
-        self._sizes = np.bincount(self._marks)
+        self._is_left_out = np.zeros(len(self._marks), dtype=bool)
+        if not subject.arrangement.layout.is_grid:  # a sample has no balance that could be lost
+            self._is_left_out = np.array([label in subject.failed for label in subject.labels])
+        self._sizes = np.bincount(self._marks, weights=~self._is_left_out)
         self._shape = len(self._sizes), n_places
         self._sums: Numbers = {}
 
@@ -134,8 +142,9 @@ class MarkSums:
             if name in COUNTS:
                 weights = self._subject.is_first_of_point[cells].astype(float)
             else:
-                weights = 1 / self._sizes[marks]
-                values = drawable(values)
+                weights = 1 / self._sizes[marks].clip(min=1)
+                is_skipped = self._is_left_out[cells] & (self._sizes[marks] > 0)
+                values = np.where(is_skipped[:, np.newaxis], 0.0, drawable(values))
             weighted = values * weights[:, np.newaxis]
             if len(cells) == 1:
                 self._sums[name][marks[0]] += weighted[0]

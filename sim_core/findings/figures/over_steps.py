@@ -12,13 +12,13 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns
+from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns, before_gaps
 from quorumlab.sim_core.analysis.chance import uses_no_randomness
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
@@ -140,11 +140,14 @@ class TimeCourses:
         self._runs = AlignedRuns(source.steps_of, self._records, self._used, clock)
 
     @property
-    def is_clock_right(self) -> bool:
-        """Whether the clock never falls, and it and the entries are more than one number of each run."""
-        runs = self._runs
-        names = [*filter(None, [self._clock]), *self._used]
-        return not runs.does_clock_fall and all(map(runs.has_steps, names))
+    def has_series(self) -> bool:
+        """Whether the clock and the entries are more than one number of each run."""
+        return all(map(self._runs.has_steps, [*filter(None, [self._clock]), *self._used]))
+
+    @property
+    def does_clock_fall(self) -> bool:
+        """Whether the clock goes back within some run."""
+        return self._runs.does_clock_fall
 
     def tables(self, subjects: Sequence[Subject]) -> list[FigureTable | None]:
         """Return a table for each subject, or None if its entries have values at fewer than two steps.
@@ -214,7 +217,9 @@ class TimeCourses:
         numbers = [self._numbers(course) for course in courses]
         if is_stacked:
             numbers = as_shares(subject, numbers, is_whole=False)
-        rows, is_thinned = _rows(subject, courses, numbers, is_stacked=is_stacked)
+        rows, is_thinned = _rows(
+            subject, courses, numbers, is_stacked=is_stacked, has_clock=self._clock is not None
+        )
         if rows[STEP][rows["value"].notna()].nunique() < 2:
             return None
         rows["place"] = rows[STEP] if self._clock else source.time.at(rows[STEP])
@@ -237,12 +242,14 @@ class TimeCourses:
         sizes = np.array([size for course in courses for size in course.sizes])
         on_marks = self._on_marks(has_intervals=has_intervals)
         more = dict.fromkeys(note for course in courses for note in course.notes)
-        conditions = {
-            "each value lasts until the next event": self._clock is not None,
-            CARRIED: not self._runs.is_carried.isdisjoint(used),
-            THINNED: is_thinned,
-        }
+        conditions = {CARRIED: not self._runs.is_carried.isdisjoint(used), THINNED: is_thinned}
+        more |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
         more |= dict.fromkeys(note for note, holds in conditions.items() if holds)
+        if subject.failed:
+            effect = (
+                "their curves are missing" if subject.arrangement.layout.is_grid else "left out"
+            )
+            more[f"points without a result: {len(subject.failed):,} ({effect})"] = None
         return FigureTable(
             "areas" if is_stacked else "courses",
             rows,
@@ -255,6 +262,16 @@ class TimeCourses:
             shows_intervals=has_intervals,
             clock=self._clock,
         )
+
+    def _on_clock(self, n_times: int) -> Iterator[str]:
+        runs = self._runs
+        yield "each value lasts until the next event, or until the curve ends"
+        if runs.is_cut:
+            yield "a curve covers only the times that all its runs have reached"
+        if runs.n_with_events < len(self._records):
+            yield f"runs without an event are left out: {len(self._records) - runs.n_with_events:,}"
+        if not runs.has_all_times:
+            yield f"sampled at {n_times:,} even times, so a shorter state can be missed"
 
     def _numbers(self, course: Course) -> Numbers:
         numbers = course.sums.numbers()
@@ -284,7 +301,12 @@ class TimeCourses:
 
 
 def _rows(
-    subject: Subject, courses: Sequence[Course], numbers: Sequence[Numbers], *, is_stacked: bool
+    subject: Subject,
+    courses: Sequence[Course],
+    numbers: Sequence[Numbers],
+    *,
+    is_stacked: bool,
+    has_clock: bool,
 ) -> tuple[pd.DataFrame, bool]:
     """Return the rows of all curves, and whether any curve has been thinned."""
     first_cells = subject.arrangement.first_cells
@@ -294,8 +316,9 @@ def _rows(
     for place, (course, own) in enumerate(zip(courses, numbers, strict=True)):
         marks, is_neutral = theory_once(subject, subject.entries[place], own["value"])
         kept = []
+        positions = np.arange(len(course.grid), dtype=float) if has_clock else course.grid
         for mark in marks:
-            steps = _with_values(own["value"][mark])
+            steps = _with_values(own["value"][mark], positions)
             together = numbers if is_stacked else [own]  # the layers of a stack need the same steps
             curves = np.array([each["value"][mark, steps] for each in together])
             kept.append(steps[extreme_steps(curves, most)])
@@ -309,14 +332,9 @@ def _rows(
     return pd.concat(parts, ignore_index=True).astype({"runs": int}), is_thinned
 
 
-def _with_values(values: Values) -> Codes:
-    """Return the places of a curve that have a value, and one place in each gap of the curve.
-
-    The steps between the collections of a sparse series are no gaps.
-    """
+def _with_values(values: Values, grid: Values) -> Codes:
+    """Return the places of a curve that have a value, and one place in each gap of the curve."""
     places = np.flatnonzero(~np.isnan(values))
-    if len(places) < 2 or len(places) == len(values):
+    if len(places) == len(values):
         return places
-    distances = np.diff(places)
-    is_gap = (distances > 1) & (distances > np.median(distances))
-    return np.union1d(places, places[:-1][is_gap] + 1)
+    return np.union1d(places, places[before_gaps(grid[places])] + 1)

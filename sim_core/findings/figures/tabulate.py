@@ -41,8 +41,9 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
         raise UserError("no run has a result to draw")
     panels = panels_of(figure, source.settings)
     tables = _over_time(panels, source)
-    if tables is None:
-        return [_of_final_values(panel, source) for panel in panels]
+    if tables is None or isinstance(tables, str):
+        found = (_of_final_values(panel, source) for panel in panels)
+        return [replace(t, notes=(*t.notes, tables)) if tables else t for t in found]
     for panel, table in zip(panels, tables, strict=True):
         if table is None:
             name = f"{some(panel.y)} has none" if panel.y else "these runs have none"
@@ -163,8 +164,11 @@ def _with_x(source: Source, across: Sequence[str]) -> Sequence[RunRecord]:
         raise
 
 
-def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | None] | None:
-    """Return the table of each panel, or None if `x` is neither `step` nor a clock."""
+def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | None] | str | None:
+    """Return the table of each panel, or None if `x` is neither `step` nor a clock.
+
+    If `x` is a column of a log, and only its order keeps it from being a clock, return a note on that.
+    """
     figure = panels[0]
     x = figure.x
     if x == STEP and source.steps_of is None:
@@ -196,9 +200,22 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
     every = tuple(dict.fromkeys(entry for subject in subjects for entry in subject.entries))
     whole = replace(subjects[0], entries=every)
     courses = TimeCourses(whole, series, clock, is_stacked=figure.kind == "shares")
-    if clock is not None and not courses.is_clock_right:
+    if clock is not None and not courses.has_series:
         return None
-    return courses.tables(subjects)
+    if courses.does_clock_fall:
+        is_log = all(run.horizon == 1 for run in source.finished)
+        return (
+            f"{clock} falls within a run. For a time course, sort the rows by it"
+            if is_log
+            else None
+        )
+    tables = courses.tables(subjects)
+    if subjects[0].failed and any(table is None for table in tables):
+        raise UserError(
+            f"no curve can be drawn, because each needs a point without a result: "
+            f"{some(sorted(subjects[0].failed))}. Give its factors a role, or leave it out with `where`"
+        )
+    return tables
 
 
 def _may_be_clock(figure: Figure, source: Source) -> bool:

@@ -142,3 +142,26 @@ def test_tables_need_no_library_for_drawing():
         "import sys, quorumlab.sim_core.findings.figures.tabulate; print('altair' in sys.modules)"
     )
     assert subprocess.check_output([sys.executable, "-c", code], text=True).strip() == "False"
+
+
+@pytest.mark.parametrize(
+    "columns", [["rate", "seed", "winner", "size"], ["rate", "winner", "size"]]
+)
+def test_string_among_the_results_of_a_table_gets_no_weight_of_its_own(columns):
+    rows = [(r, s, "ab"[s < r], 100 * (s < r)) for r in (2, 5, 8) for s in range(10)]
+    table = pd.DataFrame(rows, columns=["rate", "seed", "winner", "size"])
+    table[columns].to_csv("w.csv", index=False)
+    done = call("plot", "w.csv", "--x", "rate", "--y", "size", "-o", "f.csv")
+    assert done.code == 0, done
+    assert pd.read_csv("f.csv")["value"].tolist() == [20, 50, 80]
+
+
+def test_steps_of_a_table_are_drawn_only_if_no_run_ends_early():
+    rows = [(seed, step, min(step, 3 + 9 * seed)) for seed in (0, 1) for step in range(8)]
+    table = pd.DataFrame(rows, columns=["seed", "Step", "burnt"])
+    words = "plot", "s.csv", "--x", "Step", "--y", "burnt", "-o", "f.csv"
+    table.query("seed == 1 or Step <= 3").to_csv("s.csv", index=False)
+    assert "Repeat each run's last row" in call(*words).err
+    table.to_csv("s.csv", index=False)
+    assert call(*words).code == 0
+    assert pd.read_csv("f.csv")["value"].tolist() == table.groupby("Step")["burnt"].mean().tolist()

@@ -31,6 +31,38 @@ MODELS = """
         return {"log": log, "stays": [3, 1, 2], "wait_time": [2, 1], "size": [5, 6 + seed]}
 
 
+    def spike(until=3_000):
+        return {"log": [{"time": k / 7, "queue": 50 if k == 1234 else 1} for k in range(until)]}
+
+
+    class Births:
+        def __init__(self, seed=0):
+            self.pause, self.time, self.size = 1 + seed, 0, 0
+
+        def step(self):
+            self.time += self.pause
+            self.size += 1
+
+        def metrics(self):
+            return {"time": self.time, "size": self.size}
+
+
+    class Sparse:
+        def __init__(self, end=8, seed=0):
+            self.end, self.done, self.running = end + 6 * seed, 0, True
+
+        def step(self):
+            self.done += 1
+            self.running = self.done < self.end
+
+        def metrics(self):
+            return {"done": self.done if self.done % 5 == 0 or not self.running else None, "on": 1}
+
+
+    def fragile(a=0, b=0):
+        return {"size": [a, a + b, 1 / (a + b)]}
+
+
     def graph(n=100, p=0.1):
         return {"degree": n * p}
 """
@@ -76,14 +108,43 @@ def test_each_series_has_its_own_length_and_keeps_its_peak():
 def test_each_value_lasts_until_the_next_event():
     done = run("shop", parameters={"seed": [0, 1]})
     data = done.plot(x="log.time", y="log.queue").data
-    first = [0, 20, 20, 20, 30]
-    second = [np.nan, np.nan, 1, 11, 11]
-    assert data["step"].tolist() == [0, 1, 2, 3, 4]
-    assert data["mean"].tolist() == np.nanmean([first, second], axis=0).tolist()
+    # The second run begins at 2. From then on, the runs have 20, 20, 30 and 1, 11, 11.
+    assert data[["step", "mean"]].to_numpy().tolist() == [[2, 10.5], [3, 15.5], [4, 20.5]]
     with pytest.raises(UserError, match=r"stays has another length than log\.time"):
         done.plot(x="log.time", y="stays")
     # A series that falls is no clock, whatever its name.
     assert done.plot(x="wait_time", y="size").data[["x", "mean"]].to_numpy().tolist() == [[1, 6.5]]
+
+
+def test_clock_keeps_a_single_event_and_ends_with_the_log_of_its_point():
+    done = run("spike", parameters={"until": [2_000, 3_000]}, replicates=1)
+    curves = done.plot(x="log.time", y="log.queue", color="until").data.groupby("f0")
+    assert curves["mean"].max().tolist() == [50, 50]
+    assert curves["step"].max().tolist() == [1_999 / 7, 2_999 / 7]
+
+
+def test_clock_ends_when_the_first_run_has_used_up_its_steps():
+    data = run("Births", parameters={"seed": [0, 1]}, steps=6).plot(x="time", y="size").data
+    assert data["step"].tolist() == [2, 3, 4, 5, 6]
+    assert data["mean"].tolist() == [(time + time // 2) / 2 for time in range(2, 7)]
+
+
+def test_final_collection_between_the_regular_ones_is_no_dip():
+    done = run("Sparse", parameters={"end": [8, 21], "seed": [0, 1]}, steps=30)
+    data = done.plot(x="step", y="done", color="end").data
+    expected = (
+        np.minimum(data["step"] + 1, data["f0"]) + np.minimum(data["step"] + 1, data["f0"] + 6)
+    ) / 2
+    assert data["mean"].tolist() == expected.tolist()
+    assert data.query("f0 == 21")["step"].tolist() == [4, 9, 14, 19, 24, 26]
+
+
+def test_point_without_a_result_is_named():
+    done = run("fragile", parameters={"a": [0, 1], "b": [0, 1]}, replicates=1)
+    subtitle = done.plot(x="step", y="size", color="a").title["subtitle"]
+    assert "points without a result: 1 (their curves are missing)" in subtitle
+    with pytest.raises(UserError, match="each needs a point without a result: a-0_b-0"):
+        done.plot(x="step", y="size")
 
 
 @pytest.mark.parametrize("order", [1, -1])

@@ -88,12 +88,9 @@ def test_curve_of_a_factor_has_only_its_own_lines():
     drawn = re.findall(
         r'aria-label="size, log scale: (\d+); used: ([\d.]+);', Path("size.svg").read_text()
     )
-    assert {int(size): round(float(mean), 1) for size, mean in drawn} == {
-        1: 11.5,
-        2: 21.5,
-        3: 31.5,
-        60: 600,
-    }
+    # The control has another number of tries, so the grid's tries are not averaged beside it.
+    expected = {(size, 10 * size + tries) for size in (1, 2, 3) for tries in (1, 2)} | {(60, 600)}
+    assert {(int(size), round(float(mean), 1)) for size, mean in drawn} == expected
 
 
 def test_part_can_be_added_to_a_finished_experiment():
