@@ -76,8 +76,8 @@ def renewed(
 
 def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
     from quorumlab.sim_core.analysis.comparison.factors import PointResult  # imports NumPy
-    from quorumlab.sim_core.findings.figures.of_study import figures_of
     from quorumlab.sim_core.findings.figures.placing import expect_drawable
+    from quorumlab.sim_core.findings.of_study import figures_of
 
     if config.optimise.factors or config.calibrate.factors:
         raise ConfigurationError(

@@ -22,7 +22,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_par
 from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
-from quorumlab.sim_core.findings.figures.of_study import FiguresFailed
+from quorumlab.sim_core.findings.of_study import FiguresFailed
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.runs.records.stored import descriptions
@@ -42,7 +42,7 @@ from quorumlab.tasks.validation.files import write_validation
 
 if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.findings.charts.gallery import Gallery
-    from quorumlab.sim_core.findings.findings import Section
+    from quorumlab.sim_core.findings.charts.sections import Section
 
 HIDDEN = {
     "number",

@@ -15,8 +15,9 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.figures.of_study import source_of, within
-from quorumlab.sim_core.findings.findings import Findings, altair_of
+from quorumlab.sim_core.findings.charts.sections import altair_of
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_study import source_of, within
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import for_file

@@ -38,6 +38,7 @@ MOVED_WHOLE: dict[str, str] = {
     "sim_core.records": "sim_core.runs.records",
     "sim_core.analysis.tables": "sim_core.tables",
     "sim_core.charts": "sim_core.findings.charts",
+    "sim_core.findings.figures.of_study": "sim_core.findings.of_study",
     "sim_core.folders": "sim_core.system.folders",
     "sim_core.machine": "sim_core.system.machine",
     "flows.sweep": "flows.deployed.sweep",

@@ -19,6 +19,7 @@ The builders
 
 - `of_points`: points side by side, from a `Report` of `analysis/comparison`. `in_detail` adds the
   tables that `quorumlab compare` shows.
+- `of_study` puts a study's own figures in the place of the default charts.
 - `of_changes`: what an edit has done. `of_inputs`: which inputs matter.
 - `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
 - `figures` computes the tables of figures, and `charts` draws them and the other charts.

@@ -26,41 +26,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.findings.charts.sections import Section
 from quorumlab.sim_core.findings.prose import Sentence
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:  # it is slow to import
-    import altair as alt
-
     from quorumlab.sim_core.findings.charts.views import Views
-    from quorumlab.sim_core.findings.figures.table import FigureTable
 
 
-class FigureChart(NamedTuple):
-    """A chart with the tables that it has placed."""
-
-    chart: alt.TopLevelMixin
-    tables: Sequence[FigureTable]
-
-
-Chart: TypeAlias = "alt.TopLevelMixin | FigureChart"
-
-
-def altair_of(chart: Chart) -> alt.TopLevelMixin:
-    """Return a chart without its tables."""
-    return chart.chart if isinstance(chart, FigureChart) else chart
-
-
-Section = tuple[str, Mapping[str, Chart]]
-"""A title, and Vega-Lite charts by name. They hold data, and are not drawn yet."""
 Charts = Callable[[StepsOf], Iterable[Section]]
 """Makes charts when an output needs them, given where to read the steps of runs."""
 

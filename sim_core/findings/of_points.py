@@ -41,7 +41,8 @@ from quorumlab.sim_core.analysis.interventions import change_steps
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, records_where
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.findings import Findings, Section
+from quorumlab.sim_core.findings.charts.sections import Section
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.point_tables import (
     NUMBERED,
     are_numbered,

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
 from quorumlab.sim_core.analysis.run_warnings import last_value_doubts
-from quorumlab.sim_core.findings.figures.of_study import with_figures
 from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_study import with_figures
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment

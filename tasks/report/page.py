@@ -30,9 +30,9 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.charts.browser import vega_script
-from quorumlab.sim_core.findings.figures.of_study import FIGURES
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import MARKS
+from quorumlab.sim_core.findings.of_study import FIGURES
 from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import write_whole

@@ -21,8 +21,8 @@ from quorumlab.tasks.prepared_pool import PreparedPool
 
 if TYPE_CHECKING:  # they import Altair, which is slow
     from quorumlab.sim_core.findings.charts.gallery import Gallery
+    from quorumlab.sim_core.findings.charts.sections import Section
     from quorumlab.sim_core.findings.charts.theme import Drawing, Picture
-    from quorumlab.sim_core.findings.findings import Section
 
 
 def prepare_drawing() -> None:

@@ -14,12 +14,12 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts.of_table import draw
+from quorumlab.sim_core.findings.charts.sections import Chart, altair_of
 from quorumlab.sim_core.findings.charts.source_data import csv_of
 from quorumlab.sim_core.findings.charts.theme import drawing_of
-from quorumlab.sim_core.findings.figures.of_study import source_of, within
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.values import formula_of
-from quorumlab.sim_core.findings.findings import Chart, altair_of
+from quorumlab.sim_core.findings.of_study import source_of, within
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config

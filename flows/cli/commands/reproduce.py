@@ -48,7 +48,7 @@ from quorumlab.flows.config.models import interpreter
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.figures.of_study import FiguresFailed
+from quorumlab.sim_core.findings.of_study import FiguresFailed
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config

@@ -2,7 +2,7 @@
 
 A chart passes through three forms, so that each output pays only for what it needs:
 
-1. An Altair chart holds its data, and is what Python users get. `gallery.sections` decides which
+1. An Altair chart holds its data, and is what Python users get (`sections`). `gallery.sections` decides which
    charts an experiment has, and puts the one that shows the answer first.
 2. A `theme.Drawing` is that chart as Vega-Lite's JSON. It is only text, so another process can draw it.
 3. A `theme.Picture` is the drawn SVG. Its files are SVG, PNG and PDF (`drawing`, `metadata`).

@@ -8,8 +8,8 @@ from itertools import islice
 
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import OUTCOMES, Sweep
 from quorumlab.sim_core.findings.charts.outcomes import outcomes_chart
+from quorumlab.sim_core.findings.charts.sections import FigureChart
 from quorumlab.sim_core.findings.charts.views import Views
-from quorumlab.sim_core.findings.findings import FigureChart
 
 MAX_METRICS = 4
 MAX_CURVES = 8

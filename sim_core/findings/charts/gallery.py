@@ -20,6 +20,7 @@ from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.spans import mean_samples
 from quorumlab.sim_core.findings.charts.factors import factor_charts
 from quorumlab.sim_core.findings.charts.points import effects, intervals, standings
+from quorumlab.sim_core.findings.charts.sections import Chart, Section, altair_of
 from quorumlab.sim_core.findings.charts.theme import Colours, Drawing, Picture, drawing_of, series
 from quorumlab.sim_core.findings.charts.time_courses import DefaultCourses
 from quorumlab.sim_core.findings.charts.tradeoffs import chances_by_price, plane
@@ -31,7 +32,6 @@ from quorumlab.sim_core.findings.charts.uncertainty import (
 from quorumlab.sim_core.findings.charts.views import Views
 from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN
 from quorumlab.sim_core.findings.figures.source import Source
-from quorumlab.sim_core.findings.findings import Chart, Section, altair_of
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.system.machine.operating_system import allowed_processors
 from quorumlab.sim_core.text.escaping import for_file

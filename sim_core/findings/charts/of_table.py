@@ -24,6 +24,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import number_format
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.findings.charts import view_parts
 from quorumlab.sim_core.findings.charts.assembly import as_chart, filled, in_panels
+from quorumlab.sim_core.findings.charts.sections import FigureChart
 from quorumlab.sim_core.findings.charts.theme import BLACK, GREY, PAPER, dashes, palette, shapes
 from quorumlab.sim_core.findings.charts.view_parts import (
     CURVE,
@@ -49,7 +50,6 @@ from quorumlab.sim_core.findings.figures.over_factors import MAX_DOTS
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.figures.tabulate import tables_of
-from quorumlab.sim_core.findings.findings import FigureChart
 from quorumlab.sim_core.text.escaping import printable
 
 MAX_STEPS = 366

@@ -18,11 +18,11 @@ from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.findings.charts.assembly import layered
 from quorumlab.sim_core.findings.charts.of_table import Placement
+from quorumlab.sim_core.findings.charts.sections import FigureChart
 from quorumlab.sim_core.findings.charts.views import View, Views
 from quorumlab.sim_core.findings.figures.arrangement import arrange
 from quorumlab.sim_core.findings.figures.axes import in_words
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
-from quorumlab.sim_core.findings.findings import FigureChart
 from quorumlab.sim_core.metrics.outcomes import Statistic
 from quorumlab.sim_core.text.escaping import printable
 

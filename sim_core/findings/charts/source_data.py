@@ -7,7 +7,7 @@ from typing import Any
 
 import pandas as pd
 
-from quorumlab.sim_core.findings.findings import Chart, FigureChart
+from quorumlab.sim_core.findings.charts.sections import Chart, FigureChart
 from quorumlab.sim_core.text.escaping import csv_lines
 
 STYLES = ["colour", "fill", "shape", "minus"]

@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.curves import series_behind
 from quorumlab.sim_core.findings.charts.assembly import as_chart
 from quorumlab.sim_core.findings.charts.of_table import Placement
 from quorumlab.sim_core.findings.charts.points import evenly
+from quorumlab.sim_core.findings.charts.sections import Chart, FigureChart
 from quorumlab.sim_core.findings.charts.theme import GREY, Colours
 from quorumlab.sim_core.findings.charts.uncertainty import difference_curves
 from quorumlab.sim_core.findings.charts.view_parts import NO_COLOUR, Spec, layer, named_colours
@@ -30,7 +31,6 @@ from quorumlab.sim_core.findings.figures.over_steps import courses_of, series_na
 from quorumlab.sim_core.findings.figures.roles import POINT
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.table import FigureTable
-from quorumlab.sim_core.findings.findings import Chart, FigureChart
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.text.escaping import printable
 

@@ -34,6 +34,7 @@ from quorumlab.sim_core.findings.charts.of_table import (
     value_parts,
     value_tooltip,
 )
+from quorumlab.sim_core.findings.charts.sections import FigureChart
 from quorumlab.sim_core.findings.charts.theme import CONFIG, PALETTE, cycled_dashes, palette
 from quorumlab.sim_core.findings.charts.view_parts import Spec, columns_of, factor_parts
 from quorumlab.sim_core.findings.figures.arrangement import (
@@ -55,7 +56,6 @@ from quorumlab.sim_core.findings.figures.over_factors import (
 )
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable, Kind
-from quorumlab.sim_core.findings.findings import FigureChart
 from quorumlab.sim_core.text.escaping import for_json, printable
 
 MAX_ALL_PANELS = 16

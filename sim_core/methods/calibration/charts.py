@@ -12,8 +12,8 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.config.factors import Factor, values_at
+from quorumlab.sim_core.findings.charts.sections import Section
 from quorumlab.sim_core.findings.charts.theme import BLUE, GREY, INK
-from quorumlab.sim_core.findings.findings import Section
 from quorumlab.sim_core.methods.calibration.findings import Calibration, Estimate, short
 
 MAX_SERIES = 6

@@ -8,7 +8,8 @@ from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.findings import Findings, NextStep, Section
+from quorumlab.sim_core.findings.charts.sections import Section
+from quorumlab.sim_core.findings.findings import Findings, NextStep
 from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words, joined, span_of
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.methods.calibration.findings import HEADS, Calibration, RoundProgress, short

@@ -8,7 +8,8 @@ from typing import Any
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.findings.findings import Findings, Section
+from quorumlab.sim_core.findings.charts.sections import Section
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History, Round

@@ -10,7 +10,8 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.findings import Findings, NextStep, Section
+from quorumlab.sim_core.findings.charts.sections import Section
+from quorumlab.sim_core.findings.findings import Findings, NextStep
 from quorumlab.sim_core.findings.of_inputs import SENSITIVITY
 from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History

@@ -16,7 +16,8 @@ from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep, Section
+from quorumlab.sim_core.findings.charts.sections import Section
+from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep
 from quorumlab.sim_core.findings.of_points import (
     compared,
     findings_of_points,

@@ -16,9 +16,9 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts.of_table import draw
+from quorumlab.sim_core.findings.charts.sections import altair_of
 from quorumlab.sim_core.findings.charts.theme import render_chart
 from quorumlab.sim_core.findings.figures.source import Source
-from quorumlab.sim_core.findings.findings import altair_of
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.tasks.prefect.artifacts import inline_figure

@@ -12,7 +12,8 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.findings.findings import Chart, Findings, Section
+from quorumlab.sim_core.findings.charts.sections import Chart, Section
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.slices import Where, conditions_of
 from quorumlab.sim_core.text.escaping import for_file
