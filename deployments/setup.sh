@@ -38,7 +38,7 @@ unused="ray/(air|data|llm|rllib|serve|train|tune)|debugpy|fontTools|mypyc|textua
 [ -z "${PYTHONDONTWRITEBYTECODE:-}" ] || "$venv/bin/python" -W ignore::SyntaxWarning -m compileall -q -j 0 -x "/(tests|$unused)/" "$venv/lib" flows tasks sim_core deployments >/dev/null || true
 echo "set-up 4/4: database templates for Prefect and MLflow"
 rm -f "$venv/prefect.db" "$venv/prefect.new.db" "$venv"/mlflow.db* "$venv/mlflow.new.db"
-PREFECT_HOME=$PWD/$venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$PWD/$venv/prefect.new.db \
+PREFECT_HOME=$PWD/$venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$venv/prefect.new.db \
     "$venv/bin/prefect" server database upgrade -y >/dev/null && mv "$venv/prefect.new.db" "$venv/prefect.db" &
 MLFLOW_DISABLE_TELEMETRY=true "$venv/bin/python" -c \
     "import pathlib, quorumlab.tasks.mlflow.database as m; m.provide_database(pathlib.Path('$venv'))" 2>/dev/null || true

@@ -12,10 +12,11 @@ from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
-from quorumlab.tasks.mlflow.client import SQLITE, patiently
+from quorumlab.tasks.mlflow.client import patiently
 from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES
 from quorumlab.tasks.mlflow.descriptions import describe_experiment
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
@@ -89,11 +90,9 @@ def _exclude_store_from_versions(session: Session) -> None:
 
     A version is a snapshot of the project's code and data.
     """
-    address = session.config.tracking.uri or ""
-    if address.startswith(SQLITE):
-        note_own_files(
-            session.workspace.folder, [Path(address.removeprefix(SQLITE))], is_growing=True
-        )
+    file = sqlite_file(session.config.tracking.uri or "")
+    if file is not None:
+        note_own_files(session.workspace.folder, [file], is_growing=True)
 
 
 def _is_ready_to_publish(outcome: Outcome) -> bool:

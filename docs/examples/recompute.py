@@ -8,6 +8,7 @@ import itertools
 import sqlite3
 import struct
 import sys
+from pathlib import Path
 
 KINDS = ("alert", "proposal", "support", "vote", "decision", "metrics")
 
@@ -44,7 +45,7 @@ ALERTS = (
 
 def main(path, start):
     """Print the head of a run, or exit with the first mismatch."""
-    database = sqlite3.connect(f"file:{path}?mode=ro", uri=True)
+    database = sqlite3.connect(f"{Path(path).absolute().as_uri()}?mode=ro", uri=True)
     number, run_key, head, detail = database.execute(
         "SELECT id, run_key, head, detail FROM run WHERE run_key LIKE ? || '%' AND steps > 0",
         (start,),

@@ -24,8 +24,9 @@ from pathlib import Path
 from quorumlab.flows.config.sweeps import key_of
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import WITH_PASSWORD, CallersPlace
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file, sqlite_url
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.mlflow.client import SQLITE, load_mlflow
+from quorumlab.tasks.mlflow.client import load_mlflow
 
 
 def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> ExperimentConfig:
@@ -75,7 +76,9 @@ def _chosen_place() -> CallersPlace:
 
 def _absolute(address: str) -> str:
     """Return an address that refers to the same store from any working directory."""
-    if address.startswith(SQLITE):
-        return SQLITE + str(Path(address.removeprefix(SQLITE)).absolute())
+    file = sqlite_file(address)
+    if file is not None and not file.is_absolute():
+        _, mark, options = address.partition("?")
+        return sqlite_url(file.absolute(), address.partition(":")[0]) + mark + options
     is_folder = ":" not in address and address != "databricks"
     return str(Path(address).absolute()) if is_folder else address

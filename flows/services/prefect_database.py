@@ -11,13 +11,14 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file, sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import kept_template
 from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 
 LOG = logging.getLogger("quorumlab.experiment")
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
-SQLITE = "sqlite+aiosqlite:///"
+DRIVER = "sqlite+aiosqlite"
 TEMPLATE = Path(sys.prefix) / "prefect.db"
 """An empty database that `make` creates in advance.
 
@@ -27,8 +28,14 @@ Creating one takes 12 s, because Prefect applies about a hundred migrations.
 
 def database_of(workspace: Path) -> str:
     """Return the URL of the Prefect database: the user's setting, or the workspace's file."""
-    default_url = f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
-    return os.environ.get(DATABASE_URL) or default_url
+    file = workspace.expanduser().absolute() / "prefect.db"
+    return os.environ.get(DATABASE_URL) or sqlite_url(file, DRIVER)
+
+
+def file_of(url: str) -> Path | None:
+    """Return the SQLite file of a database's URL, if the URL names one by its absolute path."""
+    file = sqlite_file(url)
+    return file if file is not None and file.is_absolute() else None
 
 
 def prepare_database(workspace: Path) -> str:
@@ -40,8 +47,9 @@ def prepare_database(workspace: Path) -> str:
     deployments without a password.
     """
     url = database_of(workspace)
-    if url.startswith(f"{SQLITE}/"):
-        provide_database(Path(url.removeprefix(SQLITE)))
+    file = file_of(url)
+    if file is not None:
+        provide_database(file)
     return url
 
 

@@ -34,8 +34,9 @@ from pathlib import Path
 from quorumlab.flows.environment import SETTINGS, api_url, is_in_flow
 from quorumlab.flows.services.prefect_database import (
     DATABASE_URL,
-    SQLITE,
+    DRIVER,
     database_of,
+    file_of,
     is_migrated,
     note_migration,
     prepare_database,
@@ -49,6 +50,7 @@ from quorumlab.flows.services.processes import (
     use_services,
 )
 from quorumlab.sim_core.errors import PrefectUnreachable
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import keep_as_template
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.child_process import ChildProcess
@@ -111,7 +113,7 @@ class TemporaryServer(ChildProcess):
             port = probe.getsockname()[1]
         self.url = f"http://{HOST}:{port}/api"
         self.password = random_password()
-        self.database = f"{SQLITE}{database}" if isinstance(database, Path) else database
+        self.database = sqlite_url(database, DRIVER) if isinstance(database, Path) else database
         self.is_used = False
         self.is_open = False
         self._is_new = False
@@ -128,7 +130,7 @@ class TemporaryServer(ChildProcess):
         """Let the server open its database and its port."""
         if self.is_open:
             return
-        file = self._database_file()
+        file = file_of(self.database)
         self.is_open = True
         self._is_new = file is not None and not file.exists()
         self._migrates = file is None or not is_migrated(file)
@@ -161,13 +163,9 @@ class TemporaryServer(ChildProcess):
         self.close()
         atexit.unregister(self.stop)
 
-    def _database_file(self) -> Path | None:
-        file = Path(self.database.removeprefix(SQLITE))
-        return file if file.is_absolute() else None
-
     def _cache_migrations(self) -> None:
         """Cache the result of Prefect's migrations, so that later servers can skip them."""
-        file = self._database_file()
+        file = file_of(self.database)
         if self._migrates and file is not None and file.is_file():
             note_migration(file)
             if self._is_new:

@@ -62,6 +62,7 @@ from quorumlab.flows.services.processes import (
 )
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
@@ -288,7 +289,7 @@ def _programs(
     pool = f"prefect worker start --pool {POOL} --type process --with-healthcheck".split()
     mlflow = [
         *("mlflow", "server", "--host", HOST, "--port", port[MLFLOW], "--workers", "1"),
-        *("--backend-store-uri", f"sqlite:///{folder / DATABASE}"),
+        *("--backend-store-uri", sqlite_url(folder / DATABASE)),
         *("--artifacts-destination", str(folder / "mlartifacts")),
     ]
     return {

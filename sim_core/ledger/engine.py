@@ -45,6 +45,7 @@ from quorumlab.sim_core.ledger.sqlite_files import (
     is_read_only,
     read_only_options,
 )
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.ledger.tables import HEAD
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
@@ -224,7 +225,7 @@ def _sqlite_engine(
     if read_from is not None:
         connections = {"creator": lambda: connect_read_only(read_from), "poolclass": NullPool}
     engine = create_engine(
-        f"sqlite:///{path}",
+        sqlite_url(path),
         json_serializer=settings_as_json,
         json_deserializer=read_json,
         execution_options={"read_from": read_from},

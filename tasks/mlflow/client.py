@@ -21,6 +21,7 @@ from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.mlflow.connections import keeping_connections
 from quorumlab.tasks.mlflow.database import DATABASE, FILES, provide_database
@@ -37,7 +38,6 @@ MANY_RUNS = 20
 
 Below this number, MLflow's client takes less than a second.
 """
-SQLITE = "sqlite:///"
 RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
 FORBIDDEN = r"error code 403|PERMISSION_DENIED"
 CAUSES = {
@@ -70,7 +70,7 @@ def tracking_address(tracking: TrackingConfig, workspace: Path) -> str:
         ConfigurationError: `tracking=mlflow_server` is set without an address.
     """
     if tracking.kind == "mlflow_local":
-        return f"sqlite:///{workspace.absolute() / DATABASE}"
+        return sqlite_url(workspace.absolute() / DATABASE)
     address = tracking.uri or os.environ.get("MLFLOW_TRACKING_URI")
     if not address and tracking.kind == "mlflow_caller":
         raise ConfigurationError(

@@ -14,6 +14,7 @@ from urllib.parse import unquote
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.sqlite_files import choose_journal, connect_read_only, copy_database
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import keep_as_template, kept_template
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 
@@ -60,7 +61,7 @@ def _create(path: Path) -> None:
     if (template := TEMPLATE if TEMPLATE.exists() else kept_template("mlflow")).exists():
         shutil.copyfile(template, new)
     else:
-        MlflowClient(tracking_uri=f"sqlite:///{new}")
+        MlflowClient(tracking_uri=sqlite_url(new))
         _mark_as_up_to_date(new)
         keep_as_template(new, "mlflow", ["runs"])
     new.rename(path)
@@ -107,7 +108,7 @@ def _upgrade(path: Path) -> None:
     """
     new = _prepare_temporary_path(path)
     copy_database(path, new)
-    command = [sys.executable, "-P", "-m", "mlflow", "db", "upgrade", f"sqlite:///{new}"]
+    command = [sys.executable, "-P", "-m", "mlflow", "db", "upgrade", sqlite_url(new)]
     process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - no shell
     if process.returncode:
         new.unlink()

@@ -73,8 +73,6 @@ def open_workspace(folder: Path) -> Workspace:
     import fcntl  # Windows has none, and uses the rest of this module
 
     folder = folder.expanduser().absolute()
-    if "?" in str(folder):  # ends the path in an address of SQLite: files would land elsewhere
-        raise WorkspaceError(f"workspace {folder}: choose a path without a question mark")
     problem = "cannot be written"
     try:
         folder.mkdir(parents=True, exist_ok=True)
