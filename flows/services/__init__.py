@@ -17,6 +17,7 @@ submitted to them.
     ray_service.py          keeps the shared Ray running
     register.py             registers quorumlab's deployments and the project's deployments
     project_deployments.py  finds and checks the project's deployments
+    schedules.py            sets the schedules of prefect.yaml, and keeps those from Prefect's UI
     plain_forms.py          simplifies the forms of quorumlab's deployments
     missed_runs.py          skips scheduled flow runs that were due while the services were down
     heartbeats.py           lets the server notice a flow run whose process has died

@@ -19,6 +19,7 @@ from typing import Any
 from prefect.client.orchestration import get_client
 from prefect.client.schemas.actions import DeploymentUpdate
 from prefect.client.schemas.filters import WorkPoolFilter
+from prefect.client.schemas.responses import DeploymentResponse
 
 OURS = "quorumlab.flows."
 OLD_PARAMETERS = {"quorumlab.flows.sweep.sweep": ("shares_of_liars",)}
@@ -29,24 +30,30 @@ PAGE = 200
 Schema = dict[str, Any]
 
 
+def deployments_in(pool: str) -> list[DeploymentResponse]:
+    """Return the deployments of a work pool, ordered by name."""
+    pool_filter = WorkPoolFilter.model_validate({"name": {"any_": [pool]}})
+    deployments: list[DeploymentResponse] = []
+    with get_client(sync_client=True) as client:
+        while page := client.read_deployments(
+            work_pool_filter=pool_filter, limit=PAGE, offset=len(deployments)
+        ):
+            deployments += page
+    return sorted(deployments, key=lambda deployment: deployment.name)
+
+
 def simplify_forms(pool: str) -> None:
     """Rewrite the forms of quorumlab's flows in a work pool. The user's flows are unchanged."""
-    pool_filter = WorkPoolFilter.model_validate({"name": {"any_": [pool]}})
     with get_client(sync_client=True) as client:
-        offset = 0
-        while deployments := client.read_deployments(
-            work_pool_filter=pool_filter, limit=PAGE, offset=offset
-        ):
-            offset += len(deployments)
-            for deployment in deployments:
-                entrypoint = deployment.entrypoint
-                schema = deployment.parameter_openapi_schema
-                if not (schema and entrypoint and entrypoint.startswith(OURS)):
-                    continue
-                plain = plain_form(schema, entrypoint)
-                if plain != schema:
-                    update = DeploymentUpdate.model_validate({"parameter_openapi_schema": plain})
-                    client.update_deployment(deployment.id, update)
+        for deployment in deployments_in(pool):
+            entrypoint = deployment.entrypoint
+            schema = deployment.parameter_openapi_schema
+            if not (schema and entrypoint and entrypoint.startswith(OURS)):
+                continue
+            plain = plain_form(schema, entrypoint)
+            if plain != schema:
+                update = DeploymentUpdate.model_validate({"parameter_openapi_schema": plain})
+                client.update_deployment(deployment.id, update)
 
 
 def plain_form(schema: Schema, entrypoint: str) -> Schema:

@@ -9,19 +9,28 @@ the user is watching.
 
 from __future__ import annotations
 
+import asyncio
 import inspect
-from collections.abc import Callable, Iterator
+import os
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 from prefect.cli.deploy._models import DeploymentConfig
+from prefect.deployments.steps.core import run_steps
 from prefect.exceptions import ParameterTypeError
 from prefect.flows import load_flow_from_entrypoint
+from prefect.utilities.templating import (
+    apply_values,
+    resolve_block_document_references,
+    resolve_variables,
+)
 from pydantic import ValidationError
 
 from quorumlab.flows.config.project_files import unreadable
 from quorumlab.flows.config.registered import registered_models
+from quorumlab.flows.services.schedules import Timetable, read_timetable
 from quorumlab.flows.services.start_stop import POOL
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
@@ -44,9 +53,40 @@ class Deployment:
     shared: dict[str, Any]
     """The rest of the deployment's file, such as pull steps."""
 
-    def to_yaml(self) -> str:
-        """Return the text of a prefect.yaml that contains only this deployment."""
-        return str(yaml.safe_dump(self.shared | {"deployments": [self.entry]}, sort_keys=False))
+    @property
+    def name(self) -> str | None:
+        """The deployment's name, or None if the entry does not spell it out."""
+        name = self.entry.get("name") if isinstance(self.entry, dict) else None
+        return name if isinstance(name, str) and "{{" not in name else None
+
+    def read_schedules(self) -> tuple[str, Timetable]:
+        """Return the deployment's FLOW/NAME and its timetable, with templates filled in.
+
+        Raises:
+            ConfigurationError: two schedules have the same slug.
+            ValueError: Prefect refuses a schedule.
+        """
+        entry = DeploymentConfig.model_validate(self.entry).model_dump(
+            exclude_unset=True, mode="json"
+        )
+        schedules = [*(entry.get("schedules") or ()), entry.get("schedule")]
+        values = {"name": entry["name"], "schedules": list(filter(None, schedules))}
+        if "{{" in str(values):
+            values = asyncio.run(self._fill_in(values))
+        flow: Any = load_flow_from_entrypoint(entry["entrypoint"], use_placeholder_flow=False)
+        timetable = read_timetable(values["schedules"], is_paused=bool(entry.get("paused")))
+        return f"{flow.name}/{values['name']}", timetable
+
+    async def _fill_in(self, values: Any) -> Any:
+        """Fill in templates, in the order of `prefect deploy`."""
+        values = await resolve_variables(await resolve_block_document_references(values))
+        values = apply_values(values, dict(os.environ), remove_notset=False)
+        outputs: dict[str, Any] = {}
+        if "{{" in str(values):  # `prefect deploy` runs these steps too, so avoid them if possible
+            for action in ("build", "push"):
+                steps = self.entry.get(action, self.shared.get(action)) or []
+                outputs |= await run_steps([steps] if isinstance(steps, dict) else steps, outputs)
+        return apply_values(values, outputs)
 
     def check(self) -> None:
         """Check for mistakes that Prefect would ignore, or only notice when the flow runs.
@@ -97,13 +137,8 @@ def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bo
         check(parameters)
 
 
-def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
-    """Yield the deployments in the project's prefect.yaml, then one for each model not in it."""
-    try:
-        content = _read_prefect_yaml()
-    except ConfigurationError as error:
-        warn(str(error))
-        content = {}
+def project_deployments(content: dict[str, Any]) -> Iterator[Deployment]:
+    """Yield the deployments in the content of prefect.yaml, then one for each model not in it."""
     entrypoints = []
     for number, entry in enumerate(content.get("deployments") or [], 1):
         fields = entry if isinstance(entry, dict) else {}
@@ -116,7 +151,12 @@ def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
             yield Deployment(f"the form of conf/model/{name}.yaml", entry, {})
 
 
-def _read_prefect_yaml() -> dict[str, Any]:
+def read_prefect_yaml() -> dict[str, Any]:
+    """Return the content of the project's prefect.yaml, which is empty if there is no such file.
+
+    Raises:
+        ConfigurationError: the file cannot be read.
+    """
     file = project_folder() / FILE
     try:
         content = yaml.safe_load(open_yaml(file)) or {"deployments": []}

@@ -31,9 +31,21 @@ from typer import BadParameter, Option
 from quorumlab.flows.config.registered import has_own_default
 from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
-from quorumlab.flows.services.plain_forms import simplify_forms
-from quorumlab.flows.services.project_deployments import project_deployments
+from quorumlab.flows.services.plain_forms import deployments_in, simplify_forms
+from quorumlab.flows.services.project_deployments import (
+    FILE,
+    Deployment,
+    project_deployments,
+    read_prefect_yaml,
+)
+from quorumlab.flows.services.schedules import (
+    Timetable,
+    describe_active,
+    describe_differences,
+    set_schedules,
+)
 from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
@@ -82,9 +94,8 @@ def register(
     built_in = _read_built_in_deployments()
     if shared_ray:  # the deployments share this object through a YAML anchor
         built_in["definitions"]["one_at_a_time"]["limit"] = AT_ONCE_ON_SHARED_RAY
-    _deploy(yaml.safe_dump(built_in))
+    register_deployments(built_in)
     register_crash_detection()
-    register_project()
     simplify_forms(POOL)
     n_skipped = skip_missed_runs(POOL)
     if n_skipped:
@@ -128,43 +139,82 @@ def _registered_folder() -> Path | None:
     return Path(description.removeprefix(ORIGIN)) if description.startswith(ORIGIN) else None
 
 
-def register_project() -> None:
-    """Register the project's deployments separately, so that a faulty one blocks no others."""
-    built_in = _read_built_in_deployments()["deployments"]
-    for deployment in project_deployments(_warn):
+def register_deployments(built_in: dict[str, Any]) -> None:
+    """Register quorumlab's deployments and the project's, set their schedules, and report them.
+
+    Args:
+        built_in: The content of quorumlab's prefect.yaml.
+    """
+    known = {deployment.id for deployment in deployments_in(POOL)}
+    entries = built_in["deployments"]
+    timetables = dict(Deployment(FILE, entry, built_in).read_schedules() for entry in entries)
+    if entries:
+        _deploy(built_in, entries)
+    of_project, faulty = _register_project(entries)
+    with get_client(sync_client=True) as client:
+        for before in deployments_in(POOL):
+            name = f"{client.read_flow(before.flow_id).name}/{before.name}"
+            # A faulty entry must not be mistaken for one that was removed.
+            may_be_faulty = None in faulty or before.name in faulty
+            is_faulty = may_be_faulty and before.id in known and of_project.get(name) is None
+            if not is_faulty:
+                set_schedules(client, before, of_project.get(name, timetables.get(name)))
+            now = client.read_deployment(before.id)
+            active = describe_active(now)
+            if name in of_project:
+                when = f", with the schedule {active} while the services run" if active else ""
+                print(f"{REPORT}registered {now.name}{when}")
+            elif is_faulty and active:
+                print(f"{REPORT}{now.name} keeps the schedule {active}")
+            for sentence in describe_differences(before, now):
+                print(f"{REPORT}{now.name}: {sentence}")
+
+
+def _register_project(built_in: list[Any]) -> tuple[dict[str, Timetable | None], set[str | None]]:
+    """Register the project's deployments separately, so that a faulty one blocks no others.
+
+    Returns:
+        The timetable of each registered deployment by its FLOW/NAME, and the names of the faulty
+        ones. A form without an entry has no timetable. None among the names stands for any name.
+    """
+    timetables = {}
+    faulty: set[str | None] = set()
+    try:
+        content = read_prefect_yaml()
+    except ConfigurationError as error:
+        _warn(str(error))
+        faulty.add(None)
+        content = {}
+    for deployment in project_deployments(content):
         if deployment.entry in built_in:
             continue
         output = StringIO()
         try:
             deployment.check()
             with redirect_stdout(output):
-                _deploy(deployment.to_yaml())
+                name, timetable = deployment.read_schedules()
+                _deploy(deployment.shared, [deployment.entry])
         except SystemExit:
-            _warn(f"{deployment.place} is not registered: {output.getvalue()[-MAX_REASON:]}")
+            reason = output.getvalue()[-MAX_REASON:]
         except Exception as error:  # noqa: BLE001 - the user's flow is imported
-            _warn(f"{deployment.place} is not registered: {error}")
+            reason = str(error)
         else:
-            print(
-                f"{REPORT}registered {deployment.entry['name']}{_describe_schedules(deployment.entry)}"
-            )
+            timetables[name] = timetable if deployment.shared else None
+            continue
+        _warn(f"{deployment.place} is not registered: {reason}")
+        faulty.add(deployment.name)
+    return timetables, faulty
 
 
-def _describe_schedules(entry: dict[str, Any]) -> str:
-    active = (s for s in entry.get("schedules") or () if "cron" in s and s.get("active", True))
-    descriptions = [
-        f"{schedule['cron']} ({schedule.get('timezone') or 'UTC'})" for schedule in active
+def _deploy(content: dict[str, Any], entries: list[dict[str, Any]]) -> None:
+    """Deploy entries of a prefect.yaml, and leave the schedules on the server as they are."""
+    unscheduled = [
+        {key: value for key, value in entry.items() if key not in ("schedule", "schedules")}
+        for entry in entries
     ]
-    return (
-        f", with the schedule {' and '.join(descriptions)} while the services run"
-        if descriptions
-        else ""
-    )
-
-
-def _deploy(text: str) -> None:
     with TemporaryFolder() as folder:
         file = folder / "deployments.yaml"
-        file.write_text(f"{text}\n")
+        file.write_text(yaml.safe_dump(content | {"deployments": unscheduled}, sort_keys=False))
         _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(file))
 
 

@@ -19,7 +19,7 @@ from quorumlab.flows.deployed.model_form import model_form
 from quorumlab.flows.deployed.study import study
 from quorumlab.flows.deployed.sweep import sweep
 from quorumlab.flows.experiment import run_experiment
-from quorumlab.flows.services.register import register_project
+from quorumlab.flows.services.register import register_deployments
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.history.nights import accept_night, judge_night
@@ -168,7 +168,7 @@ def test_mistake_in_one_deployment_stops_no_other(capsys):
     Path("prefect.yaml").write_text(yaml.safe_dump({"deployments": entries}))
     with get_client(sync_client=True) as client:
         client.create_work_pool(WorkPoolCreate(name="quorumlab", type="process"), overwrite=True)
-        register_project()
+        register_deployments({"deployments": []})
         assert (
             client.read_deployment_by_name("model/shop").parameter_openapi_schema["properties"][
                 "β"

@@ -35,7 +35,7 @@ PRIVATE_USE = {
     "numba": "`numba.np.arraymath`, which workers load without SciPy; the state of its generators in the worker",
     "optuna": "the generation of a trial in sim_core/methods/search/sampler.py",
     "prefect": (
-        "its command line, its model of a deployment, `AioSqliteConfiguration`, `set_database_config` "
+        "its command line, its model of a deployment, its reader of schedules, `AioSqliteConfiguration`, `set_database_config` "
         "and `_temporary_global_settings_context` in flows/services"
     ),
     "ray": "back-pressure, preloading and `start_ray_process` in tasks/execution",
