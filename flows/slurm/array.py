@@ -47,14 +47,45 @@ from quorumlab.sim_core.system.folders.project import project_folder
 
 ONLY_FOR_THE_DRIVER = ("begin", "chdir", "dependency", "error", "hold", "output", "wait")
 """Options in `executor.sbatch` that the array does not inherit."""
+ALWAYS_INHERITED = (
+    "account",
+    "comment",
+    "constraint",
+    "exclude",
+    "partition",
+    "qos",
+    "reservation",
+    "wckey",
+)
+"""Options in `executor.sbatch` that the array inherits even if there is an `executor.array_sbatch`.
+
+They say who pays for a job and where it may run, and SLURM passes none of them from a job to the
+jobs that it submits. The driver's size is left out: its `--mem=200G`, `--gpus` or `--exclusive`
+would make the small jobs large, and some of these options exclude each other.
+"""
+OF_A_RUNNING_JOB = {
+    "account": "SLURM_JOB_ACCOUNT",
+    "partition": "SLURM_JOB_PARTITION",
+    "qos": "SLURM_JOB_QOS",
+    "reservation": "SLURM_JOB_RESERVATION",
+}
+"""The variables in which SLURM tells a job the values of these options."""
 REFUSED_FOR_THE_ARRAY = {
     "wait": "the driver would wait for the small jobs to end before it gives them any work",
     "clusters": "the small jobs run on the driver's cluster",
 }
 
 
-def array_commands(executor: ExecutorConfig, plan: Plan, job: Job) -> list[list[str]]:
+def array_commands(
+    executor: ExecutorConfig, plan: Plan, job: Job, *, is_in_job: bool = False
+) -> list[list[str]]:
     """Return the options of `sbatch` for each array. Without `executor.jobs`, the list is empty.
+
+    Args:
+        executor: The executor's settings.
+        plan: The experiment's runs.
+        job: The driver's job.
+        is_in_job: Whether this process is in the driver's job, which the user has submitted.
 
     Raises:
         ConfigurationError: the options cannot be used, or the site allows no arrays.
@@ -62,7 +93,12 @@ def array_commands(executor: ExecutorConfig, plan: Plan, job: Job) -> list[list[
     if not executor.jobs:
         return []
     driver = parse_options(executor.sbatch, "executor.sbatch")
-    chosen = _array_options(executor.array_sbatch) if executor.array_sbatch else _inherited(driver)
+    chosen = _options_of_this_job() if is_in_job else []
+    if executor.array_sbatch:  # if an option is given twice, `sbatch` takes the last
+        chosen += [option for option in driver if option.name in ALWAYS_INHERITED]
+        chosen += _array_options(executor.array_sbatch)
+    else:
+        chosen += _inherited(driver)
     clusters = value_of(driver, "clusters")
     user_options = words_of(chosen, without=["clusters", "export", "job-name", "nodes"])
     if clusters:
@@ -112,6 +148,11 @@ def _array_options(array_sbatch: str) -> list[Option]:
     return options
 
 
+def _options_of_this_job() -> list[Option]:
+    values = {name: os.environ.get(variable) for name, variable in OF_A_RUNNING_JOB.items()}
+    return [Option(name, value, (f"--{name}={value}",)) for name, value in values.items() if value]
+
+
 def _inherited(driver: Sequence[Option]) -> list[Option]:
     """Return the options that give a small job the resources of one node of the driver's job."""
     options = [option for option in driver if option.name not in ONLY_FOR_THE_DRIVER]
@@ -142,7 +183,7 @@ def submitted_array(job: Job, address: str, warn: Callable[[str], None]) -> Iter
 
     The small jobs of the array join the Ray cluster at `address`.
 
-    If SLURM rejects the array, the driver's job warns and continues with its own CPUs.
+    If SLURM rejects some or all of them, the driver's job warns and continues with the others.
 
     Args:
         job: The driver's job.
@@ -159,14 +200,42 @@ def submitted_array(job: Job, address: str, warn: Callable[[str], None]) -> Iter
     job.ray_logs.mkdir(exist_ok=True)
     _cancel(job, warn)  # an earlier allocation may have been killed before it cancelled its array
     try:
-        try:
-            for options in commands:
-                client.sbatch(options, array_script(job), {"RAY_ADDRESS": address})
-        except UserError as error:
-            warn(f"the experiment continues with fewer small jobs than executor.jobs: {error}")
+        _submit_arrays(job, address, warn)
         yield
     finally:
         _cancel(job, warn)
+
+
+def _submit_arrays(job: Job, address: str, warn: Callable[[str], None]) -> None:
+    """Submit as many of the small jobs as SLURM takes.
+
+    A site's limit on submitted jobs counts the driver's job and the user's other jobs too, and
+    SLURM refuses an array that exceeds it as a whole. So the arrays are halved after each such
+    refusal, until not even one more job fits.
+    """
+    # The arrays differ only in their last option, which `array_commands` writes as --array=0-LAST.
+    sizes = [int(options[-1].rpartition("-")[2]) + 1 for options in job.arrays]
+    options = job.arrays[0][:-1]
+    n_wanted = sum(sizes)
+    n_taken = 0
+    size = sizes[0]
+    refusal = ""
+    while size := min(size, n_wanted - n_taken):
+        indices = f"--array=0-{size - 1}"
+        try:
+            client.sbatch([*options, indices], array_script(job), {"RAY_ADDRESS": address})
+        except UserError as error:
+            refusal = str(error)
+            if client.SUBMIT_LIMIT not in refusal:
+                break
+            size //= 2
+        else:
+            n_taken += size
+    if n_taken < n_wanted:
+        warn(
+            f"the experiment continues with {n_taken:,} of the {n_wanted:,} small jobs of "
+            f"executor.jobs: {refusal}"
+        )
 
 
 def _cancel(job: Job, warn: Callable[[str], None]) -> None:

@@ -31,6 +31,8 @@ minutes after the job ends.
 """
 FOR_EVERY_COMMAND = ("SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT")
 """The environment variables that SLURM's commands need to connect to the cluster."""
+SUBMIT_LIMIT = "job submit limit"
+"""Part of SLURM's refusal when a user or an account would have too many jobs."""
 DEFAULT_MEMORY = "DefMemPer(?:CPU|Node|GPU)"
 
 
@@ -76,9 +78,14 @@ def try_sbatch(options: Sequence[str], script: str) -> None:
     if not result.returncode:
         return
     reason = result.stderr.strip()
-    # The test also fails while the nodes are down, but a real submission would wait for them.
+    # SLURM gives one answer for a request that no node can meet, and for nodes that are drained.
+    # A real submission would wait for drained nodes, so the answer is no reason to refuse.
     if all(line.endswith(" not available") or "(down" in line for line in reason.splitlines()):
-        warn_early(f"SLURM could not start the small jobs at present: {reason}")
+        warn_early(
+            f"SLURM finds no node for the small jobs: {reason}. Either they ask for more than any "
+            "node has, and will never start, or the nodes that fit are down or drained. Compare "
+            "executor.array_sbatch and executor.sbatch with the output of sinfo --Node --long"
+        )
         return
     raise UserError(
         f"SLURM would reject the job array. Check executor.jobs and executor.array_sbatch.\n{reason}"

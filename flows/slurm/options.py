@@ -29,8 +29,10 @@ The job receives a signal before its time limit, and survives the failure of a n
 environment with which the study was checked, even if a profile sets SBATCH_EXPORT=NONE.
 """
 SHORT_NAMES = {
+    "A": "account",
     "a": "array",
     "b": "begin",
+    "C": "constraint",
     "D": "chdir",
     "d": "dependency",
     "e": "error",
@@ -40,10 +42,13 @@ SHORT_NAMES = {
     "N": "nodes",
     "n": "ntasks",
     "o": "output",
+    "p": "partition",
     "Q": "quiet",
+    "q": "qos",
     "W": "wait",
+    "x": "exclude",
 }
-KNOWN_NAMES = (*SHORT_NAMES.values(), "export", "wrap")
+KNOWN_NAMES = (*SHORT_NAMES.values(), "comment", "export", "reservation", "wckey", "wrap")
 SHORT_FLAGS = "HOQsvW"
 """The short options that take no value."""
 REFUSED_OPTIONS = {
@@ -67,8 +72,8 @@ def parse_options(options: str, key: str) -> list[Option]:
 
     `--quiet` is removed, because with it `sbatch` would not print the job ID.
 
-    >>> [(option.name, option.value) for option in parse_options("-HN2 --dep afterok:7 -p a", "")]
-    [('hold', ''), ('nodes', '2'), ('dependency', 'afterok:7'), ('', 'a')]
+    >>> [(option.name, option.value) for option in parse_options("-HN2 --dep afterok:7 -t 5", "")]
+    [('hold', ''), ('nodes', '2'), ('dependency', 'afterok:7'), ('', '5')]
 
     Raises:
         ConfigurationError: the string has an unclosed quote, or an option that quorumlab sets itself.

@@ -77,7 +77,7 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
     job = Job.new(config.workspace)
     inline_jobs = FOR_THIS_JOB.get()
     options = _options(config, plan, job)
-    arrays = array_commands(config.executor, plan, job)
+    arrays = array_commands(config.executor, plan, job, is_in_job=inline_jobs is not None)
     if inline_jobs is None:
         client.expect_slurm()
         queued = _find_queued_job(config, points, plan.name)

@@ -307,8 +307,9 @@ class ExecutorConfig(Frozen):
     """The number of small jobs that `executor=slurm` submits as an array, in addition to the
     driver's job. Each joins the driver's Ray cluster when SLURM starts it."""
     array_sbatch: str = ""
-    """The options of `sbatch` for each small job, such as `--cpus-per-task=4 --time=1:00:00`. By
-    default, the small jobs get the options in `executor.sbatch`, on one node each."""
+    """The options of `sbatch` for each small job, such as `--cpus-per-task=4 --time=1:00:00`. The
+    account, partition and QOS of `executor.sbatch` apply unless you name others. By default, the
+    small jobs get the options in `executor.sbatch`, on one node each."""
 
     @model_validator(mode="after")
     def _has_a_cluster_for_its_jobs(self) -> Self:

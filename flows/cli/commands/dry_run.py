@@ -158,9 +158,8 @@ def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
     about = "about" if is_complete else "at least"
     cost = totals.cost
     workers = f"{totals.n_workers} worker{'' if totals.n_workers == 1 else 's'}"
-    yield Note(
-        "time", f"{about} {_format_duration(cost.seconds)} with {workers}, from start-up to results"
-    )
+    work = f"with {workers}" if totals.n_workers else "with no run left to simulate"
+    yield Note("time", f"{about} {_format_duration(cost.seconds)} {work}, from start-up to results")
     memory = f"{about} {_format_number(cost.memory_mb)} MB resident at the peak, in all processes together"
     if totals.results_mb > NOTABLE_MB:
         memory += (

@@ -1,20 +1,35 @@
 """The options of small jobs, and when such a job leaves. The nightly tests run them under SLURM."""
 
 import errno
+import json
 import shlex
 import socket
+from pathlib import Path
 
 import pytest
 
 from quorumlab.flows.slurm import array_job
+from quorumlab.flows.slurm.array import submitted_array
 from quorumlab.flows.slurm.array_job import HeadWatch, WorkWatch
 from quorumlab.flows.slurm.jobs import Job, Submission
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles, Executing
 from tests.support.commands.inline import call
-from tests.support.commands.projects import write
+from tests.support.commands.projects import ran, write
 
 STUDY = ("run", "--model", "model.py:simulate", "executor=slurm", "--dry-run")
 MINE = 4711
+LIMIT = "Job violates accounting/QOS policy (job submit limit, user's size and/or time limits)"
+LIMITED_SBATCH = """#!/bin/sh
+for last; do :; done
+echo "$last" >> calls
+total=$(($(cat taken) + ${{last##*-}} + 1))
+if [ $total -gt {n_free} ]; then
+    echo "sbatch: error: Batch job submission failed: {reason}" >&2
+    exit 1
+fi
+echo $total | tee taken
+"""
+"""Refuses an array as a whole, as `MaxSubmitJobs` does. The real limit needs SLURM's database."""
 
 
 @pytest.fixture
@@ -71,7 +86,50 @@ def test_small_jobs_inherit_what_is_not_about_the_driver_unless_they_have_option
     assert " -A lab --time=60 --nodes=1 " in shlex.join(array)
     assert not {"-N2", "--hold", "mine.log", "--dependency=afterok:7"} & set(array)
     (driver, array), _ = commands_of("executor.jobs=2", options, "executor.array_sbatch=-p a,b")
-    assert ("a,b" in array, "lab" in array, "a,b" in driver) == (True, False, False)
+    assert ("a,b" in array, "--time=60" in array, "a,b" in driver) == (True, False, False)
+
+
+def test_small_jobs_with_a_size_of_their_own_keep_the_account_and_the_queue(site):
+    site("MaxArraySize = 1001")
+    driver = "--acc=flood --mem=200G -plong --exclusive --qos high -G1 --res=r -C avx -c32"
+    (_, array), _ = commands_of(
+        "executor.jobs=2",
+        f"executor.sbatch={driver}",
+        "executor.array_sbatch=-p short --mem-per-cpu=1G",
+    )
+    expected = "--acc=flood -plong --qos high --res=r -C avx -p short --mem-per-cpu=1G --nodes=1"
+    assert f"--output=job-%A_%a.out {expected} " in " ".join(array)
+
+
+@pytest.mark.parametrize(
+    ("n_free", "reason", "n_calls"),
+    [(10, LIMIT, 3), (9, LIMIT, 5), (3, LIMIT, 5), (0, LIMIT, 3), (0, "Access denied", 1)],
+)
+def test_as_many_small_jobs_are_submitted_as_the_site_allows(
+    site, tmp_path, n_free, reason, n_calls
+):
+    for name, text in {"sbatch": LIMITED_SBATCH, "scancel": "#!/bin/sh\n"}.items():
+        program = tmp_path / "bin" / name
+        program.write_text(text.format(n_free=n_free, reason=reason))
+        program.chmod(0o700)
+    write({"taken": "0"})
+    job = Job(tmp_path / "jobs/1-1")
+    job.note(Submission("7", "study"))
+    arrays = [["-c1", f"--array=0-{last}"] for last in (3, 3, 1)]
+    (job.folder / "arrays.json").write_text(json.dumps({"options": arrays}))
+    warnings = []
+    with submitted_array(job, "127.0.0.1:1", warnings.append):
+        assert int(Path("taken").read_text()) == n_free
+    assert len(Path("calls").read_text().splitlines()) == n_calls
+    assert len(warnings) == int(n_free < 10)
+    assert all(f"with {n_free} of the 10 small jobs" in w and reason in w for w in warnings)
+
+
+def test_dry_run_of_finished_runs_counts_no_workers(site):
+    site("MaxArraySize = 1001")
+    ran("--model", "model.py:simulate")
+    _, shown = commands_of("executor.jobs=50", "experiment.replicates=2")
+    assert "with no run left to simulate" in shown
 
 
 @pytest.mark.parametrize(

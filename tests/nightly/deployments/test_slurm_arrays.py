@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from tests.support.docs.pages import ROOT
 from tests.support.hosts.herd import Herd
 from tests.support.hosts.network import wait_until
 from tests.support.hosts.slurm import NODES, QUICK, slurm
@@ -70,6 +71,35 @@ def test_sweep_equals_a_local_run_although_jobs_come_and_go(slurm):
     assert sum(len(processes) > 1 for processes in repeated) >= 2
     assert max(map(max, repeated)) <= 20 + 3 + 5, "an interval, a checkpoint's check, and its way"
     assert "has left the Ray cluster" not in slurm.output(job)
+
+
+@pytest.mark.parametrize("submitter", ["quorumlab", "user"])
+def test_small_jobs_get_the_account_and_the_partition_of_the_driver(slurm, submitter):
+    (slurm.project / "model.py").write_text(SLEEPER)
+    slurm.login("scontrol create PartitionName=short Nodes=ALL", user=0)
+    driver = "--account=flood -p short --mem=3G"
+    array = "experiment.replicates=4 executor.jobs=1 executor.array_sbatch=--mem-per-cpu=2G"
+    if submitter == "quorumlab":
+        job = slurm.submit(f"{SLEEPING} executor=slurm executor.sbatch='{driver}' {array}")
+    else:
+        study = f"nap --model model.py:simulate {QUICK} check_seed=false {array}"
+        script = ROOT / "deployments/ray/quorumlab.sbatch"
+        job = slurm.login(f"sbatch --parsable {driver} {script} {study}").strip()
+    slurm.wait(job, lambda: small_jobs(slurm, "RUNNING"))
+    facts = slurm.facts(small_jobs(slurm, "RUNNING")[0])
+    assert (facts["Account"], facts["Partition"], facts["MinMemoryCPU"]) == ("flood", "short", "2G")
+    slurm.login(f"scancel {job}")
+    expect_nothing_left(slurm)
+
+
+def test_small_jobs_that_no_node_can_hold_get_a_warning_with_advice_that_works(slurm):
+    (slurm.project / "model.py").write_text(SLEEPER)
+    command = f"quorumlab {SLEEPING} executor=slurm executor.jobs=2 executor.sbatch=--hold"
+    said = " ".join(slurm.login(f"{command} executor.array_sbatch=-c64").split())
+    assert "more than any node has" in said
+    assert re.search(r"idle +4 ", slurm.login(re.search(r"sinfo --\S+ --\w+", said)[0]))
+    slurm.login("scancel --me")
+    assert "any node" not in slurm.login(f"{command} executor.array_sbatch=-c4")
 
 
 def test_idle_jobs_leave_while_the_last_run_goes_on(slurm):
