@@ -79,6 +79,8 @@ class Progress:
     """Whether a resumed run could not use its state, so that these are its steps from step 0."""
     isolation_seconds: float = 0.0
     """Time that it took to give the run a process of its own, unless the user has asked for that."""
+    repeated_imports: tuple[float, str] = (0.0, "")
+    """Seconds spent on imports that runs could otherwise share, and the reason why they cannot."""
 
 
 class Simulation(Protocol):

@@ -116,6 +116,8 @@ class Resources:
     start_seconds: float = 0.0
     """The part of `wall_seconds` before the first step, in which the model may have been loaded."""
     isolation_seconds: float = 0.0
+    repeated_imports: tuple[float, str] = (0.0, "")
+    """See `Progress.repeated_imports`."""
 
 
 @dataclass(frozen=True)
@@ -244,7 +246,14 @@ def simulate_replicates(
             cpu = cpu_seconds / n_runs + progress.cpu_seconds
             rss = peak_mb + progress.rss_mb
             wall = seconds / n_runs + progress.ahead_seconds
-            used = Resources(wall, cpu, rss, loading / n_runs, progress.isolation_seconds)
+            used = Resources(
+                wall,
+                cpu,
+                rss,
+                loading / n_runs,
+                progress.isolation_seconds,
+                progress.repeated_imports,
+            )
             if progress.has_started_over:
                 segment = _segment(run, progress, 0, step, first_hash(run.run_key), used)
             else:

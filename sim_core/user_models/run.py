@@ -218,6 +218,7 @@ class ExternalRun(SeparateProcess):
                 metrics=by_name(tables, self._first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
                 isolation_seconds=isolation_seconds,
+                repeated_imports=done.get("repeated_imports", (0.0, "")),
                 rss_mb=done.get("rss_mb", 0.0),
                 details=details,
                 files=collected.files,

@@ -3,6 +3,9 @@
 The isolation time of a run is the time between requesting the run and calling the model. A worker's
 first runs also wait for imports, which `isolation=none` would not avoid. The estimate therefore
 assumes that every run has the median isolation time of the most recent runs.
+
+A second note names a file that makes each run import libraries again, if that costs as much
+(`sim_core/user_models/model_process/late_imports.py`).
 """
 
 from __future__ import annotations
@@ -30,11 +33,14 @@ class IsolationCost:
         self._n_isolated = 0
         self._other_seconds = 0.0
         self._has_reported = False
+        self._import_seconds = 0.0
+        self._has_reported_imports = False
 
     def add(self, used: Resources) -> None:
         """Add the times of one segment."""
         with self._lock:
             self._other_seconds += used.wall_seconds - used.start_seconds - used.isolation_seconds
+            self._add_imports(*used.repeated_imports)
             if self._has_reported or not used.isolation_seconds:
                 return
             self._latest.append(used.isolation_seconds)
@@ -50,3 +56,14 @@ class IsolationCost:
                     f"themselves {self._other_seconds:.1f} s. If they change no global state, "
                     "set isolation=none"
                 )
+
+    def _add_imports(self, seconds: float, obstacle: str) -> None:
+        self._import_seconds += seconds
+        limit = max(NOTABLE_SECONDS, NOTABLE_SHARE * self._other_seconds)
+        if obstacle and self._import_seconds > limit and not self._has_reported_imports:
+            self._has_reported_imports = True
+            self._note(
+                f"importing libraries again in each run has taken {self._import_seconds:.0f} s so "
+                f"far. The runs cannot share an import inside a function, because {obstacle}. "
+                "Move such imports to the top of your model's file"
+            )

@@ -19,6 +19,7 @@ from .protocol import Unusable
 
 NUMBA_STATE_BYTES = 2_516
 """Size of Numba's `rnd_state_t`. Its own functions for the state drop a pending normal value."""
+SYMPY = "sympy.core.random"
 
 
 class Generator(NamedTuple):
@@ -102,6 +103,10 @@ def _set_numba_state(numba: Any, states: list[bytes]) -> None:
         importlib.import_module("ctypes").memmove(address, state, NUMBA_STATE_BYTES)
 
 
+def _seed_sympy(module: Any, seed: int) -> None:
+    module.seed(f"sympy/{seed}")  # the number alone would give the stream of `random`
+
+
 def _by_functions(seed: str, get_state: str, set_state: str) -> Generator:
     return Generator(
         lambda module, value: getattr(module, seed)(value),
@@ -116,6 +121,11 @@ GENERATORS = {
     "torch": _by_functions("manual_seed", "get_rng_state", "set_rng_state"),
     "ciw": Generator(_seed_ciw, _ciw_state, _set_ciw_state),
     "numba": Generator(_seed_numba, _numba_state, _set_numba_state),
+    SYMPY: Generator(
+        _seed_sympy,
+        lambda module: module.rng.getstate(),
+        lambda module, state: module.rng.setstate(state),
+    ),
 }
 """By the name of their module. Seeds are derived from these names, so they never change."""
 MARKS = {"torch": "manual_seed", "ciw": "seed", "numba": "_helperlib"}
@@ -140,7 +150,9 @@ def set_generator_states(states: dict[str, Any]) -> None:
 
 
 def state_of(name: str) -> str:
-    """Return a hash of the state of a loaded library's generator."""
+    """Return a hash of the state of a loaded library's generator, by which callers notice draws."""
+    if name == SYMPY:  # `solve` and `simplify` draw too, which does not make a model random
+        return ""
     state = GENERATORS[name].get_state(sys.modules[name])
     if name == "numpy.random":  # the text of a long array leaves values out
         state = state[1].tobytes(), list(state[2:])

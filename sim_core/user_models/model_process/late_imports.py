@@ -24,6 +24,9 @@ reads a file of the project is imported by each run, as it was before any was no
 The rules on the project's source do not apply to `PARTS_OF_NUMPY`, once NumPy itself is loaded. Most
 models use `numpy.random`, and an unrelated script that sets a variable would slow down all their runs.
 
+A file that the model never uses can thus cost each run seconds. The runs measure that time, and the driver
+names the file if the time adds up (`tasks/execution/isolation_cost.py`).
+
 Well-known libraries get no trial, which would double their cost. If one of them does leave a thread
 behind, each later run gets a new interpreter.
 """
@@ -39,6 +42,7 @@ import os
 import re
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -48,7 +52,7 @@ from . import forking, opened
 from .calling.loading import ImportWatch, is_own_module, loaded_files
 from .calling.seeds import Seeds
 from .libraries import AT_START, copy, is_library, is_well_known
-from .messages import Request
+from .messages import Request, Response
 from .protocol import PACKAGE_FOLDER, PRINTED, is_own_file
 from .startup._quorumlab_use import PATH, TREE
 
@@ -70,18 +74,26 @@ class LateImports:
         self._seeds = seeds
         self._notes = mmap.mmap(-1, NOTE_BYTES)
         self._judged: set[str] = set()
+        self._withheld: set[str] = set()
+        """The libraries that are left to the runs because of the project's source."""
         self._project: _Project | None = None
         self.may_fork = True
         """False once an import has left something in the server that runs must not share."""
 
     @contextmanager
-    def watching(self) -> Iterator[None]:
-        """Note the imports of a block, within a run's fork."""
-        finder = _Finder(self._judged)
+    def watching(self) -> Iterator[Response]:
+        """Note the imports of a block, within a run's fork.
+
+        After the block, the yielded response has the time that the project's source has cost.
+        """
+        finder = _Finder(self._judged, self._withheld)
         sys.meta_path.insert(0, finder)
+        cost: Response = {}
         try:
-            yield
+            yield cost
         finally:
+            if finder.withheld_seconds and self._project is not None:
+                cost["repeated_imports"] = (finder.withheld_seconds, self._project.obstacle)
             # A name may have been sought only to learn whether it is installed.
             found = [each for each in finder.found.items() if each[0] in sys.modules]
             if found:
@@ -101,8 +113,9 @@ class LateImports:
             is_shared = (request["known"] or {}).get("is_shared") and not request["has_edits"]
             with opened.unnoticed():
                 self._project = _Project(is_import_shared=bool(is_shared))
-        if self._project.affects_imports:
+        if self._project.obstacle:
             parts = PARTS_OF_NUMPY if "numpy" in sys.modules else ()
+            self._withheld.update(name for name, is_plain in noted if is_plain)
             noted = [(name, is_plain) for name, is_plain in noted if name in parts]
             if not noted:
                 return
@@ -160,23 +173,31 @@ class LateImports:
 class _Finder:
     """Notes the modules that are sought outside the import of a library. It finds none itself."""
 
-    def __init__(self, judged: set[str]) -> None:
+    def __init__(self, judged: set[str], withheld: set[str]) -> None:
         self._judged = judged
+        self._withheld = withheld
+        self._last_sought_at: float | None = None
+        self.withheld_seconds = 0.0
+        """The time of importing the `withheld` libraries, up to the last module that each seeks."""
         self._at_start = _surroundings()
         self.found: dict[str, bool] = {}
         """Whether the run's surroundings were still those of the server, by module."""
 
     def find_spec(self, name: str, *_: Any, **__: Any) -> None:
-        if name in self._judged or name in self.found:
-            return
+        now = time.perf_counter()
         frame = sys._getframe().f_back  # noqa: SLF001
         while frame:
             file = frame.f_code.co_filename
             is_top_level = frame.f_code.co_name == "<module>"
             if is_top_level and not (is_own_file(file) or file == SERVER_SCRIPT):
+                if self._last_sought_at is not None:
+                    self.withheld_seconds += now - self._last_sought_at
+                    self._last_sought_at = now
                 return
             frame = frame.f_back
-        self.found[name] = _surroundings() == self._at_start
+        self._last_sought_at = now if name in self._withheld else None
+        if name not in self._judged and name not in self.found:
+            self.found[name] = _surroundings() == self._at_start
 
 
 def _may_hide_own_module(name: str, own_names: set[str]) -> bool:
@@ -235,15 +256,19 @@ class _Project:
         files = {*loaded, *project.rglob("*.py"), *project.rglob("*.ipynb")}
         self.names = {name for file in files for name in (file.stem, file.parent.name)}
         """The names under which a run could import code of the project."""
-        self.affects_imports = False
+        self.obstacle = ""
+        """Which file keeps the runs from sharing imports, and why. It is empty if none does."""
         self.may_move = False
         """Whether a run may change its folder or arguments, which an unknown library may remember."""
-        for file in files:
+        for file in sorted(files):
             if file.suffix in (".py", ".ipynb") and os.access(file, os.R_OK) and file.is_file():
                 source = file.read_bytes()
                 is_executed = is_import_shared and file in loaded
-                self.affects_imports |= _may_set_variables(source, is_executed=is_executed)
-                self.affects_imports |= bool(USES_WARNINGS.search(source))
+                name = os.path.relpath(file, project)
+                if not self.obstacle and _may_set_variables(source, is_executed=is_executed):
+                    self.obstacle = f"{name} may set an environment variable"
+                if not self.obstacle and USES_WARNINGS.search(source):
+                    self.obstacle = f"{name} may catch warnings or turn them into errors"
                 self.may_move |= b"chdir" in source or b"argv" in source
 
 

@@ -108,6 +108,7 @@ class Response(TypedDict, total=False):
     holds_files: bool
     cpu_seconds: float
     isolation_seconds: float  # from the request to the call of the model
+    repeated_imports: tuple[float, str]  # their seconds, and why runs do not share them
     not_shared: str  # in the pause of `shared_libraries`: why the process stays an ordinary one
     rss_mb: float
     # The end of a task

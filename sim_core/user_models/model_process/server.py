@@ -193,8 +193,9 @@ def answer_and_exit(
     The parent then ends the line of the last response, when that file is complete.
     """
     is_run = request["task"] is None and request["isolation"] == "fork"
-    with model.late_imports.watching() if is_run else nullcontext():
+    with model.late_imports.watching() if is_run else nullcontext(Response()) as cost:
         last = answer(model, request, responses)
+    last.update(cost)
     has_ended = wait_for_threads()
     end_program()
     if not has_ended and "warnings" in last:

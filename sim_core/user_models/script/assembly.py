@@ -48,7 +48,7 @@ from quorumlab.sim_core.user_models.script.parts import (
     starting,
 )
 
-VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "pattern", "path", "name", "collector", "named", "earlier", "state", "start_folder", "reporters", "reported")  # fmt: skip
+VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "sympy", "pattern", "path", "name", "collector", "named", "earlier", "state", "start_folder", "reporters", "reported")  # fmt: skip
 """Names that main functions use."""
 
 

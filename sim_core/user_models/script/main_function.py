@@ -48,6 +48,7 @@ SEEDING = {
     "numba": ["seed_numba({seed}, {second})"],
     # Ciw's function also seeds `random`, which has a seed of its own.
     "ciw": ["state = random.getstate()", "ciw.seed({seed})", "random.setstate(state)"],
+    "sympy.core.random": ['sympy.core.random.seed("sympy/{seed}")'],
 }
 """The lines that seed each global generator."""
 IN_RESULT = ("result", "{'result': result}")
@@ -133,6 +134,8 @@ class MainFunction:
         if description["may_use_numpy"]:
             names.append("numpy.random")
         names += [name for name in ("torch", "numba", "ciw") if name in description["libraries"]]
+        if "sympy" in description["libraries"]:
+            names.append("sympy.core.random")
         if self.request["seeding"] == "shared":
             return dict.fromkeys(names, seed)
         return {name: derived_seed(seed, name) for name in names}

@@ -1,7 +1,9 @@
 """A library that runs import late is imported once, unless the import could depend on the run."""
 
+import hashlib
 import json
 import os
+import random
 import subprocess
 import sys
 from pathlib import Path
@@ -9,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.user_models.model_process.late_imports import PARTS_OF_NUMPY
+from quorumlab.tasks.execution import isolation_cost
 from tests.support.commands.projects import ran, write
 
 pytestmark = pytest.mark.cold_models
@@ -80,6 +83,42 @@ def test_script_that_sets_a_variable_stops_only_the_sharing_of_numpy_itself(top,
     write({"m.py": model, "plot.py": "import os\nos.environ['MPLBACKEND'] = 'agg'"})
     imported = [metrics["imported"] > 0 for metrics in sweep("0,1,2").values()]
     assert imported == [True, not is_shared, not is_shared]
+
+
+def test_file_that_costs_the_runs_much_time_is_named_with_advice_that_works(monkeypatch):
+    def said(top):
+        write({"m.py": top + MODEL.format(before="")})
+        arguments = ("--model", "m.py:run", "experiment.replicates=4", "check_seed=false")
+        return ran(*arguments, "fresh=true").said
+
+    install("import time\ntime.sleep(0.2)\nimport colorsys\nVALUE = 1")
+    write({"plots.py": "import os\nos.environ['MPLBACKEND'] = 'agg'"})
+    assert "plots.py" not in said("")
+    monkeypatch.setattr(isolation_cost, "NOTABLE_SECONDS", 0.3)
+    assert said("").count("because plots.py may set an environment variable") == 1
+    assert "plots.py" not in said("import simkit")
+
+
+SYMPY_RANDOM = "import random\nrng = random.Random()\nseed = rng.seed\nrandom = rng.random"
+"""The part of SymPy's module that matters here."""
+
+
+@pytest.mark.parametrize(
+    "top", ["", "import sympy.core.random as r; r.random()"], ids=["late", "top"]
+)
+def test_generator_of_sympy_gets_a_seed_in_each_run(top):
+    Path("../site-packages/sympy/core").mkdir(parents=True)
+    install("", "sympy/__init__")
+    install(SYMPY_RANDOM, "sympy/core/random")
+    body = "import sympy.core.random as r; return {'y': r.random()}"
+    write({"m.py": f"{top}\ndef run(seed=0):\n    {body}"})
+    runs = ran("--model", "m.py:run", "experiment.seeds=[1,2,3]", "experiment.replicates=3").runs
+
+    def documented(seed):
+        digest = hashlib.sha256(f"{seed}/sympy.core.random".encode()).digest()
+        return random.Random(f"sympy/{int.from_bytes(digest[:4], 'little') % 2**31}").random()
+
+    assert [run["metrics"]["y"] for run in runs] == [documented(seed) for seed in (1, 2, 3)]
 
 
 def test_parts_of_numpy_read_no_variable_and_add_no_warning_filter():
