@@ -12,11 +12,9 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.deployed import experiment_steps as deployed
 from quorumlab.flows.python import api
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
-from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.system.folders.workspace import open_workspace
 
 NAMES = (
-    "Masterarbeit (neu)", "josé", "R&D #2", "a,b", "it's", "a=b", "drug_target_screen", "100%41", "[x] {y: 1}", "$HOME", "null",
+    "Masterarbeit (neu)", "josé", "R&D #2", "a,b", "it's", "a=b", "drug_target_screen", "100%41", "which one?", "[x] {y: 1}", "$HOME", "null",
 )  # fmt: skip
 
 
@@ -53,9 +51,3 @@ def test_the_command_line_overrides_the_environment(monkeypatch: pytest.MonkeyPa
     for typed in ("workspace=R&D (new)", "workspace='R&D (new)'", '++workspace="R&D (new)"'):
         config, _ = compose_experiment([typed])
         assert config.workspace == Path("R&D (new)")
-
-
-def test_a_path_that_databases_would_misread_is_refused(tmp_path: Path) -> None:
-    with pytest.raises(WorkspaceError):
-        open_workspace(tmp_path / "which one?")
-    assert list(tmp_path.iterdir()) == []
