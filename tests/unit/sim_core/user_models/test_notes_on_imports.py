@@ -1,6 +1,7 @@
 import pytest
 
 from quorumlab.sim_core.user_models import slow_import
+from quorumlab.sim_core.user_models.model_process.late_imports import _may_set_variables
 
 
 @pytest.mark.parametrize(
@@ -20,3 +21,9 @@ def test_only_an_import_that_loads_no_modules_gets_a_note(monkeypatch, modules_b
     for now[0] in range(20):
         poll()
     assert len(notes) == n_notes
+
+
+def test_file_that_the_model_does_not_import_gives_no_syntax_warning(recwarn):
+    source = rb"import os; os.environ['PATTERN'] = '\d'"
+    assert _may_set_variables(source, is_executed=False)
+    assert not recwarn.list
