@@ -198,7 +198,7 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
         for name, values in converted_series(complete, records[run].scales).items():
             _filled_up(found.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
         numbers.append(run)
-        lengths.append(max(map(len, series.values()), default=0))
+        lengths.append(max(map(len, complete.values()), default=0))
         n_rows += lengths[-1]
     columns = {name: np.frombuffer(_filled_up(found[name], n_rows)) for name in sorted(found)}
     sizes = np.array(lengths, dtype=int)

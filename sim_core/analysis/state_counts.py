@@ -1,4 +1,4 @@
-"""Give the count 0 to a state of agents that a run has not met, or not yet.
+"""Give the count 0 to a state of agents, or a key of a `Counter`, that a run has not met, or not yet.
 
 A run counts its agents in each state, as in `health.ill` (`model_process/reading/categories.py`). If the
 states are strings, it knows only those that some agent has had so far. So the ledger has no `health.dead`
@@ -12,6 +12,13 @@ too high.
 >>> filled = with_zero_counts(series, {"states": {"health": ["well", "ill", "dead"]}})
 >>> filled["health.ill"].tolist(), filled["health.dead"].tolist()
 ([0.0, nan, 1.0], [0.0, nan, 0.0])
+
+The keys of a counter are completed in the same way. A counter can be empty, so its series do not show when
+it was read. The run has noted those steps (`model_process/reading/counters.py`):
+
+>>> deaths = {"names": ["deaths.flu"], "steps": [[0, 3, 2]], "at_end": True}
+>>> with_zero_counts({}, {"counters": {"deaths": deaths}})["deaths.flu"].tolist()
+[0.0, nan, 0.0]
 """
 
 from __future__ import annotations
@@ -24,6 +31,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.metrics.names import COST, RESOURCES, under_own_names
 from quorumlab.sim_core.text.messages import similar_names
 
 if TYPE_CHECKING:  # comparing a table must not need its libraries
@@ -31,6 +39,8 @@ if TYPE_CHECKING:  # comparing a table must not need its libraries
 
 STATES = "states"
 """Key of a run's details: the states of each variable of agents that it has counted."""
+COUNTERS = "counters"
+"""Key of a run's details: the `names` of each counter's metrics, its `steps`, and whether it is `at_end`."""
 
 
 def _all_states(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
@@ -41,10 +51,19 @@ def _all_states(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
     return {variable: list(states) for variable, states in found.items()}
 
 
-def count_names(runs: Iterable[RunRecord]) -> set[str]:
-    """Return the metrics and series that count agents in a state."""
+def _all_counters(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
+    found: dict[str, dict[str, None]] = {}
+    for run in runs:
+        for counter, noted in run.details.get(COUNTERS, {}).items():
+            found.setdefault(counter, {}).update(dict.fromkeys(noted["names"]))
+    return {counter: list(names) for counter, names in found.items()}
+
+
+def count_names(runs: Sequence[RunRecord]) -> set[str]:
+    """Return the metrics and series that count agents in a state, or come from a counter."""
     every = _all_states(runs)
-    return {f"{variable}.{state}" for variable, states in every.items() for state in states}
+    names = {f"{variable}.{state}" for variable, states in every.items() for state in states}
+    return names.union(*_all_counters(runs).values())
 
 
 def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
@@ -56,6 +75,9 @@ def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
 def unseen_counts(runs: Sequence[RunRecord], names: Iterable[str]) -> list[str]:
     """Return the names that count a state which no agent has had. One that is nearly a state is a mistake."""
     every = _all_states(runs)
+    for counter, own in _all_counters(runs).items():
+        if counter:  # if the whole result is a counter, any misspelt name would count as 0
+            every[counter] = [name.removeprefix(f"{counter}.") for name in own]
     known = count_names(runs)
     pairs = ((name, *name.rpartition(".")[::2]) for name in names if name not in known)
     return [
@@ -66,11 +88,36 @@ def unseen_counts(runs: Sequence[RunRecord], names: Iterable[str]) -> list[str]:
 
 
 def with_all_states(runs: Sequence[RunRecord], unseen: Iterable[str] = ()) -> list[RunRecord]:
-    """Return the runs, each with the states of all runs, and the `unseen` counts, for its variables."""
-    every = _all_states(runs)
+    """Return the runs, each with the counts of all runs, and the `unseen` ones, for what it has counted."""
+    states = _all_states(runs)
+    counters = _all_counters(runs)
     for name in unseen:
         variable, _, state = name.rpartition(".")
-        every[variable].append(state)
+        if variable in counters:
+            counters[variable].append(name)
+        else:
+            states[variable].append(state)
+    return _with_counters(_with_states(runs, states), counters)
+
+
+def _with_counters(runs: list[RunRecord], every: Mapping[str, list[str]]) -> list[RunRecord]:
+    columns = MetricColumns()
+    for place, run in enumerate(runs if every else ()):
+        own = run.details.get(COUNTERS)
+        if not own:
+            continue
+        at_end = (name for counter in own if own[counter]["at_end"] for name in every[counter])
+        taken = (*RESOURCES, COST) if run.meanings.has_cost else RESOURCES
+        zeros = under_own_names(dict.fromkeys(at_end, 0.0), taken)
+        metrics = as_dict(run.metrics)
+        metrics |= {name: zero for name, zero in zeros.items() if name not in metrics}
+        counters = {counter: own[counter] | {"names": every[counter]} for counter in own}
+        details = run.details | {COUNTERS: counters}
+        runs[place] = replace(run, metrics=columns.add(metrics), details=details)
+    return runs
+
+
+def _with_states(runs: Sequence[RunRecord], every: dict[str, list[str]]) -> list[RunRecord]:
     found = list(runs)
     columns = MetricColumns()
     for place, run in enumerate(found if every else ()):
@@ -102,4 +149,17 @@ def with_zero_counts(series: Series, details: Mapping[str, Any]) -> Series:
         is_unknown = np.isnan(counts)
         counts[is_unknown & ~is_unknown.all(axis=0)] = 0.0
         found.update(zip(names, counts, strict=True))
+    for counter in details.get(COUNTERS, {}).values():
+        if counter["steps"]:
+            steps = np.concatenate([np.arange(*each) for each in counter["steps"]])
+            found.update({name: _with_zeros(found.get(name), steps) for name in counter["names"]})
     return found
+
+
+def _with_zeros(stored: np.ndarray | None, steps: np.ndarray) -> np.ndarray:
+    """Return a series with 0 at those of some ascending steps at which it has no value."""
+    known = np.empty(0) if stored is None else stored
+    values = np.full(max(len(known), steps[-1] + 1), np.nan)
+    values[: len(known)] = known
+    values[steps[np.isnan(values[steps])]] = 0.0
+    return values

@@ -20,6 +20,7 @@ class Details(TypedDict, total=False):
         str, str
     ]  # the strings and enums that it ended with; see `analysis.categories`
     states: dict[str, list[str]]  # of each counted variable of agents; see `analysis.state_counts`
+    counters: dict[str, Any]  # the dictionaries whose missing keys are zeros; see there too
     infinite: dict[str, int]  # the sign of each infinite metric, which JSON cannot hold
     last_collected: dict[str, float]  # as last collected, if the metrics were read steps later
     warnings: list[Any]  # sentences, or the JSON of a `Doubt`
@@ -31,7 +32,7 @@ class Details(TypedDict, total=False):
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     empty_tables: list[str]
-    readers: int  # the version of the readers of tables, see `user_models.misread`
+    readers: int  # the version of the readers of results, see `user_models.misread`
     # Of the one run that is checked
     reproducible: bool
     gets_no_seed: bool

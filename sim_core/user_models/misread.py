@@ -1,25 +1,43 @@
-"""Tell the stored results that a release before 0.5.0 may have read wrongly.
+"""Tell the stored results that an earlier release may have read wrongly.
 
-Those releases misread some tables and result files, such as numbers with a decimal comma. New run keys
+Releases before 0.5.0 misread some tables and result files, such as numbers with a decimal comma. New run keys
 would discard all their correct results too. So the keys stay, and each result is judged by what it holds.
 A doubtful result stays with its own experiment, but no other experiment reuses it. Results of later
-releases have `READERS` in their details, and are never doubted.
+releases have `READERS` in their details.
+
+Up to 0.7.0, a run did not note which of its metrics come from a `Counter`, so their zeros are missing
+(`model_process/reading/counters.py`). The result does not show that. It is doubtful if the Python files that
+its run has used can make a counter.
 
 `can_share` in `provenance.py` is where such a result is refused.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import COUNTERS
+from quorumlab.sim_core.user_models.restored import has_code_at_risk
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
 READERS = "readers"
-"""Key of the version of the readers, in the details of a run that has tables or a `collect.file`."""
-VERSION = 2
+"""Key of the version of the readers, in the details of a run in Python, or with tables or a `collect.file`."""
+VERSION = 3
+
+
+def may_lack_zeros(settings: ExternalSettings, details: Mapping[str, Any]) -> bool:
+    """Return whether a result may have metrics from a counter, without saying so."""
+    is_python = settings.binding is None or settings.binding.is_python
+    if not is_python or details.get(READERS, 1) >= 3:
+        return False
+    return has_code_at_risk(settings, details, _may_have_counters)
+
+
+def _may_have_counters(sources: Collection[bytes]) -> bool:
+    return any(map(COUNTERS.search, sources))
 
 
 def may_be_misread(settings: ExternalSettings, details: Mapping[str, Any], folder: Path) -> bool:

@@ -22,12 +22,13 @@ from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.runs.records.checks import lost_tables
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
-from quorumlab.sim_core.user_models.misread import may_be_misread
+from quorumlab.sim_core.user_models.misread import may_be_misread, may_lack_zeros
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.restored import (
     UNCHECKED_WARM_UPS,
     is_of_earlier_release,
     may_have_lost_state,
+    may_have_lost_views,
     may_have_unchecked_warm_up,
 )
 from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSettings
@@ -88,7 +89,9 @@ class ExternalProvenance(Provenance):
         The result's tables must be whole, its inputs beyond the version must be unchanged, and no
         earlier release may have misread its output (`misread.py`) or shared its warm-up (`restored.py`).
         """
-        if may_have_unchecked_warm_up(settings, details):
+        if may_have_unchecked_warm_up(settings, details) or may_lack_zeros(settings, details):
+            return False
+        if settings.intervention and may_have_lost_views(settings, details):
             return False
         if lost_tables(folder, details) or may_be_misread(settings, details, folder):
             return False
@@ -102,7 +105,7 @@ class ExternalProvenance(Provenance):
 
     def can_share_resumed(self, settings: Any, details: Stored) -> bool:
         """Return False if an earlier release may have lost state at a checkpoint (`restored.py`)."""
-        return not may_have_lost_state(settings, details)
+        return not (may_have_lost_state(settings, details) or may_have_lost_views(settings, details))
 
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return a reason if an earlier release has seeded or read the model in another way."""

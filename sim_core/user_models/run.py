@@ -347,6 +347,11 @@ class ExternalRun(SeparateProcess):
             details["categories"] = categories
         if states := done.get("states"):
             details["states"] = states
+        if counters := done.get("counters"):
+            details["counters"] = {
+                name: each | {"names": list(map(stored_name, each["names"]))}
+                for name, each in counters.items()
+            }
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
         outputs = collected.outputs.entries if collected.outputs else ()
@@ -358,7 +363,7 @@ class ExternalRun(SeparateProcess):
         if records := done.pop("records", None):
             aside = self._loaded.checkout.own_folder
             details["tables"] = collected.add_records(records, self._replicate.number, aside)
-        if records or self._settings.collect.file:
+        if records or self._settings.collect.file or self._binding.is_python:
             details["readers"] = VERSION
         if earlier := done.get("last_collected"):
             details["last_collected"] = {

@@ -97,6 +97,7 @@ class Response(TypedDict, total=False):
     units: dict[str, str]
     categories: dict[str, str]  # see `reading.categories`
     states: dict[str, list[str]]
+    counters: Values  # see `reading.counters`
     source: str | None  # where the metrics were found
     last_collected: Values
     records: Values  # tables, see `reading.columns`

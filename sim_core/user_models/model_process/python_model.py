@@ -304,9 +304,9 @@ class PythonModel:
             metrics = reporters.added_to(metrics, report, categories, is_call=is_call)
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
-        elif not metrics and reporters:
-            raise reporters.without_number(report)
-        elif not metrics:
+        elif not (metrics or report.counters.at_end):  # an empty counter has only zeros
+            if reporters:
+                raise reporters.without_number(report)
             raise self._no_number(started, adapter)
         for warning in self.seeds.warnings():
             report.warn(warning)

@@ -142,13 +142,16 @@ class Stepper:
 
     def step(self) -> Values:
         """Take one step and return its metrics."""
-        own = self.own_step()
-        if not self.reporters:
-            return own
-        self.reporters.call(self.model, step=self.length)
-        # After the first step, the report may still have the reporters' own categories.
-        categories = list(self.report.categories) if self.length == 1 else []
-        return self.reporters.added_to(own, self.report, categories)
+        self.report.step = self.length
+        self.report.counters.at_end.clear()
+        metrics = self.own_step()
+        if self.reporters:
+            self.reporters.call(self.model, step=self.length)
+            # After the first step, the report may still have the reporters' own categories.
+            categories = list(self.report.categories) if self.length == 1 else []
+            metrics = self.reporters.added_to(metrics, self.report, categories)
+        self.report.step = None
+        return metrics
 
     def own_step(self) -> Values:
         """Take one step and return what the model reports itself."""
@@ -335,7 +338,7 @@ class Stepper:
                 self.report.warn(DRAWING_METRICS)
             values = self.report.flatten(returned)
             self.source = "metrics"
-            if not values and not self.reporters:
+            if not (values or self.reporters or self.report.counters.at_end):
                 raise NeedsWrapper(
                     f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
                 )

@@ -50,7 +50,8 @@ What cannot be saved
 
 Obstacles are open files, Python's generators, and whatever else pickle refuses. So are things that
 pickle accepts, but whose copy would behave differently: a set that would change its order, or keys
-that come from `id()` (`containers`), a lock in use (`idle_objects`), a filled `functools.cache`
+that come from `id()` (`containers`), a view of an array that would become a copy (`shared_memory`),
+a lock in use (`idle_objects`), a filled `functools.cache`
 (`global_state`), a default factory that cannot be assigned (`class_fields`), and for a run with an intervention, a library's variable (`library_state`). A
 state of more than 1 GiB after compression is one too (`state_file`).
 

@@ -8,7 +8,8 @@ therefore has its own ways to save these things:
   changes results.
 - Weak references, views of arrays and dicts, closed files and free locks (`idle_objects`),
   counters (`iterators`), and indexes of Rtree (`spatial_index`).
-- Data frames that share memory until one of them is written to (`data_frames`).
+- Data frames that share memory until one of them is written to (`data_frames`). Arrays that share
+  memory in any other way are an obstacle (`shared_memory`).
 - Objects of which a process has only one, such as the generator behind `random.random`. They are
   saved by name.
 - *Plain* objects: those of Mesa and of the model that are no more than their attributes.
@@ -51,6 +52,7 @@ from . import data_frames, idle_objects
 from .containers import expect_restorable
 from .iterators import ITERATOR_REDUCERS
 from .obstacles import Obstacle, attributes_of, refused
+from .shared_memory import Copies
 from .spatial_index import SavedIndexes
 
 FOLDERS = ("calling", "reading", "checkpoints")
@@ -87,6 +89,7 @@ def dump(
         remedy = "Let the model keep a copy of its own, and use only that."
         raise Obstacle("a variable of a library", remedy, path=min(forbidden[at] for at in copied))
     expect_restorable([*variables, *pickler.held], pickler.addresses)
+    pickler.copies.expect_separate(pickler.memo.copy)
     pickler.indexes.expect_no_addresses(pickler.addresses)
     for array in reversed(pickler.arrays):  # each is found by its distance from the end
         file.write(_bytes_of(array))
@@ -151,6 +154,7 @@ class _Pickler(pickle.Pickler):
         self.held: list[Any] = []
         """The attributes of the model's own objects."""
         self.indexes = SavedIndexes()
+        self.copies = Copies()
         self._own = own_modules
         self._has_threads = has_threads
         self._shared = {id(value): name for name, value in shared_objects().items()}
@@ -182,8 +186,11 @@ class _Pickler(pickle.Pickler):
                 return _then(_blank, (kind,), _set_attributes, _attributes(value))
             self._unfilled.append(value)
             return _blank, (kind,)
+        if kind.__name__ == "ndarray" and (view := _reduce_view(value)):
+            return view
+        self.copies.note(value)
         if kind.__name__ == "ndarray":
-            return _reduce_view(value) or self._reduce_array(value)
+            return self._reduce_array(value)
         if kind in REDUCERS:
             return REDUCERS[kind](value)
         return data_frames.reduce_part_of_pandas(value) or self._reduce_resource(value)

@@ -54,7 +54,7 @@ from ..reading.collections_log import DATA, lacks_earlier_values
 from ..reading.collectors import collectors_of
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
-from .earlier_format import FORMAT, expect_complete
+from .earlier_format import FORMAT, expect_complete, expect_nothing_at_risk
 from .idle_objects import other_threads_run
 from .library_state import library_variables
 from .obstacles import NOT_SHARED, OWN_WARM_UP, SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
@@ -326,6 +326,8 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
         state = _loaded(here, modules.add)
         if "format" not in then:
             expect_complete(state, modules, own_modules(module), is_after_change=is_after_change)
+        if then.get("format", 1) < 3:
+            expect_nothing_at_risk(state, own_modules(module).values())
         _restore(stepper, state)
     for expected in then["evidence"]:
         if _evidence(stepper.model, _step(stepper, change)) != expected:

@@ -22,7 +22,7 @@ The order of events
    `cell_rules` for decimal signs and totals, and `units`. `calling/reporters.py` calls the user's
    own functions, and `example_reporter` writes one for the error of a model without numbers.
 2. `report` flattens the values into metrics and series, and gathers the run's warnings. Strings and
-   enums go to `categories`.
+   enums go to `categories`, and `counters` notes the dictionaries whose missing keys are zeros.
 3. At the end of the run, the tables are put together. `agent_tables` builds those of collectors and
    agents, from the notes that `collections_log` and `collected_agents` have taken. `kept_tables`
    finds those in other values and applies the limits, and `columns` encodes them.

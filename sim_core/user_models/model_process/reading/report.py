@@ -7,6 +7,8 @@ such as "500 ms" is a number with a unit. Anything else is noted in `dropped`, a
 warns of it unless it is kept in another way: in a table, as a category, or as counts of agents
 (`categories.py`). A member of an `IntEnum` is both a number and a category.
 
+A `Counter` is a dictionary whose missing keys are zeros (`counters.py`).
+
 A list counts as a series only for a model that runs in one call (`has_series`). The metrics of a
 stepped model are read after every step, and quorumlab makes the series from those.
 """
@@ -15,15 +17,16 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from collections import deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
 from enum import Enum
 from numbers import Real
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..messages import Response
 from ..protocol import MAX_LISTED, Unusable, Values, doubt
 from .categories import StateCounts, count_states, name_of
+from .counters import Counters
 from .units import Quantity, common_factors, in_one_unit, returned_quantity, scaled
 
 MAX_DEPTH = 5
@@ -32,6 +35,7 @@ MAX_NESTED = 200
 MAX_SERIES = 1_000_000
 MAX_CATEGORIES = 50
 """The details of each run hold its categories, so their number is limited."""
+Leaves = Iterator[tuple[tuple[str, ...], Any]]
 
 
 class Summary(dict):  # type: ignore[type-arg]
@@ -41,6 +45,26 @@ class Summary(dict):  # type: ignore[type-arg]
         super().__init__(numbers)
         self.counts = counts
         """The number of agents in each state."""
+
+
+class _Counted(NamedTuple):
+    """What a counter, or a list of counters, has given."""
+
+    names: list[str]
+    length: int | None
+    """Of the list. None for a single counter."""
+
+
+def is_counter(value: Any) -> bool:
+    """Return whether a value is a dictionary that gives 0, or an empty counter, for a missing key."""
+    if not isinstance(value, defaultdict):
+        return isinstance(value, Counter)
+    factory: Any = value.default_factory
+    code = getattr(factory, "__code__", None)
+    if code is not None and not (code.co_names or code.co_freevars or code.co_argcount):
+        missing = factory()  # a function without names, such as `lambda: 0`, has no effects
+        return type(missing) in (int, float) and missing == 0
+    return factory in (int, float, Counter)
 
 
 def attribute_of(value: Any, name: str, default: Any = None) -> Any:
@@ -112,6 +136,9 @@ class Report:
         """The strings and enums of the present step, or of a model that runs in one call."""
         self.counts: StateCounts | None = None
         """None if the states of agents are not counted."""
+        self.counters = Counters()
+        self.step: int | None = None
+        """The step that is being read, counted from 0. None at the end, and after a call."""
 
     def __setstate__(self, state: Values) -> None:
         vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
@@ -149,7 +176,7 @@ class Report:
         metrics = {}
         for path, found in _leaves(value, ()) if value is not None else ():
             name = ".".join(path) or "result"
-            if name in metrics:
+            if name in metrics and not isinstance(found, _Counted):
                 raise Unusable(f"the model reports two metrics named {name!r}: rename one")
             if isinstance(found, float):
                 metrics[name] = self._in_first_unit(name, found)
@@ -158,6 +185,8 @@ class Report:
             elif isinstance(found, str):
                 if name in self.categories or len(self.categories) < MAX_CATEGORIES:
                     self.categories[name] = found
+            elif isinstance(found, _Counted):
+                self._note_counter(".".join(path), found, has_series=has_series)
             elif isinstance(found, Summary):
                 if self.counts is not None:
                     self.counts.note(name, found.counts)
@@ -169,6 +198,15 @@ class Report:
             else:
                 self.dropped.add(name)
         return dict(sorted(metrics.items(), key=lambda item: item[0] in self.series))
+
+    def _note_counter(self, name: str, found: _Counted, *, has_series: bool) -> None:
+        if found.length is not None and not has_series:
+            return
+        steps = range(found.length or int(has_series))
+        if self.step is not None:
+            steps = range(self.step, self.step + 1)
+        self.counters.note(name, found.names, steps)
+        self.counters.at_end.add(name)
 
     def _in_first_unit(self, name: str, number: float) -> float:
         """Return a step's value in the unit of the earlier steps, which have been sent already."""
@@ -201,6 +239,8 @@ class Report:
             extras["categories"] = self.categories
         if states:
             extras["states"] = states
+        if counters := self.counters.found():
+            extras["counters"] = counters
         if self.empty_tables:
             extras["empty_tables"] = self.empty_tables
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
@@ -221,10 +261,11 @@ def is_plain_dict(values: Any) -> bool:
     return True
 
 
-def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
+def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
     """Yield each part's path with a number, a list of numbers, or None if it is neither.
 
-    Before that, a category also yields its name, and a `Summary` yields itself.
+    Before that, a category also yields its name, and a `Summary` yields itself. A counter yields
+    `_Counted` after its parts.
     """
     number = _reported_number(value)
     category = name_of(value) if number is None or isinstance(value, Enum) else None
@@ -238,6 +279,7 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
         yield path, number
         return
     fields = list(value.items()) if not path and _is_tally(value) else fields_of(value)
+    items = None
     if fields is None:
         items = _items(value)
         if items is None or len(items) > MAX_SERIES:
@@ -253,6 +295,31 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
     if fields is None or (path and len(fields) > MAX_NESTED):
         yield path, None
         return
+    leaves = _leaves_of_fields(fields, path)
+    if all(map(is_counter, items or [value])):
+        leaves = _counted(leaves, path, len(items) if items else None)
+    yield from leaves
+
+
+def _counted(leaves: Leaves, path: tuple[str, ...], length: int | None) -> Leaves:
+    """Yield the leaves of a counter, and then their names. One with other values is a plain dictionary."""
+    names = []
+    has_only_counts = True
+    for place, found in leaves:
+        yield place, found
+        if not isinstance(found, _Counted):
+            names.append(".".join(place))
+            numbers = found if length else [found]
+            has_only_counts &= isinstance(numbers, list) and all(map(_is_count, numbers))
+    if has_only_counts:
+        yield path, _Counted(names, length)
+
+
+def _is_count(number: Any) -> bool:
+    return type(number) is float and not math.isnan(number)
+
+
+def _leaves_of_fields(fields: list[tuple[Any, Any]], path: tuple[str, ...]) -> Leaves:
     for key, part in fields:
         # Users' scripts know a number at the top level by its key as Python prints it.
         is_nested = isinstance(key, tuple) and (bool(path) or number_of(part) is None)
@@ -316,7 +383,15 @@ def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
     n_absent = len(names) * len(rows) - sum(map(len, rows))
     if len(names) > MAX_NESTED and n_absent > MAX_SERIES:
         return None  # records with names of their own would fill a huge table
-    return [(name, [row.get(name) for row in rows]) for name in names]
+    pairs = list(zip(rows, map(_if_missing, records)))
+    return [(name, [row.get(name, missing) for row, missing in pairs]) for name in names]
+
+
+def _if_missing(record: Any) -> Any:
+    """Return the value of a key that a record lacks, without adding that key."""
+    if not is_counter(record):
+        return None
+    return record.default_factory() if isinstance(record, defaultdict) else 0
 
 
 def summarise(values: Sequence[Any]) -> Values:

@@ -19,6 +19,7 @@ from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import Any
 
+from quorumlab.sim_core.user_models.model_process.reading.report import is_counter
 from quorumlab.sim_core.user_models.model_process.reading.text import parse_file, parse_printed
 
 
@@ -70,6 +71,7 @@ def look_up(thing: Any, name: str) -> list[float] | None:
     if is_sequence(thing):  # of records
         rows = [look_up(row, name) for row in thing]
         if any(rows):
+            rows = [row or ([0.0] if is_counter(each) else None) for row, each in zip(rows, thing)]
             return rows[0] if len(rows) == 1 else [row[-1] if row else math.nan for row in rows]
     return [0.0] if isinstance(thing, AgentsByState) else None
 
