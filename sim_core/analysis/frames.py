@@ -12,7 +12,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.categories import categories_of, category_names
 from quorumlab.sim_core.analysis.records import RunRecord, part_column
-from quorumlab.sim_core.analysis.state_counts import with_zero_counts
+from quorumlab.sim_core.analysis.state_counts import COUNTERS, with_zero_counts
 from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX, under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.runs.series import Series
 
 StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
 """Yields parts of a `steps_frame` that has at least these runs, in order. No run is split."""
@@ -193,7 +194,7 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     lengths = list[int]()
     found: dict[str, array[float]] = {}
     n_rows = 0
-    for run, series in read_series(ledger, horizons):
+    for run, series in _with_empty_runs(read_series(ledger, horizons), records):
         complete = with_zero_counts(series, records[run].details)
         for name, values in converted_series(complete, records[run].scales).items():
             _filled_up(found.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
@@ -214,3 +215,14 @@ def _filled_up(column: array[float], n_rows: int) -> array[float]:
     if len(column) < n_rows:
         column.extend(array("d", [np.nan]) * (n_rows - len(column)))
     return column
+
+
+def _with_empty_runs(
+    read: Iterable[tuple[int, Series]], records: Mapping[int, RunRecord]
+) -> Iterator[tuple[int, Series]]:
+    """Yield the series of runs, and then the runs that have stored none, since their counters were empty."""
+    empty = {number for number, record in records.items() if COUNTERS in record.details}
+    for number, series in read:
+        empty.discard(number)
+        yield number, series
+    yield from ((number, {}) for number in sorted(empty))

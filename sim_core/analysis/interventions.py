@@ -23,6 +23,7 @@ from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION, Sto
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.namesakes import are_namesakes
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
@@ -101,7 +102,7 @@ def _overwritten_parameters(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
         if key.startswith("parameters.")
     )
     for path, key in product(changed, keys):
-        if not _are_namesakes(path, key.removeprefix("parameters.")):
+        if not are_namesakes(path, key.removeprefix("parameters.")):
             continue
         attribute = f"{INTERVENTION}.{path}"
         setting = (run for run in distinct if _has_setting(run, attribute))
@@ -117,16 +118,6 @@ def _overwritten_parameters(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
 
 def _has_setting(run: RunRecord, key: str) -> bool:
     return stored_setting(_identity(run), key) is not ABSENT
-
-
-def _are_namesakes(path: str, parameter: str) -> bool:
-    """Return whether one dotted name ends with the other.
-
-    >>> _are_namesakes("scenario._tax", "tax"), _are_namesakes("sheep.rate", "wolves.rate")
-    (True, False)
-    """
-    pairs = zip(reversed(path.split(".")), reversed(parameter.split(".")), strict=False)
-    return all(one.lstrip("_") == other.lstrip("_") for one, other in pairs)
 
 
 class _Treated(NamedTuple):

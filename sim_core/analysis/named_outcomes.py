@@ -9,6 +9,9 @@ An operand of a formula is the first of these that exists:
 1. a metric, an earlier outcome, or an expression such as `max(ill)` or `cash.median`;
 2. a numeric setting of the run, drawn or not: `parameters.size`, or just `size`.
 
+If an intervention sets `size` too, the plain name could mean the value before it or after it. Such a
+formula is refused before the runs (`user_models/trials/formulas.py`). In a stored experiment it has no value.
+
 A run in which a formula is undefined has no value of that outcome, and a warning counts such runs by their
 reason. Reading never fails because of an outcome, so that the results stay accessible. `expect_outcomes`
 is what refuses a mistake, as soon as the first runs have shown which metrics the model has.
@@ -25,6 +28,7 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.categories import category_names
+from quorumlab.sim_core.analysis.interventions import change_step
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names, with_metrics
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
@@ -36,6 +40,7 @@ from quorumlab.sim_core.metrics.expressions import parse_expression, parse_thres
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.namesakes import ambiguous_name, overwritten_by
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import shown, similar_names
 
@@ -66,7 +71,7 @@ def with_named_outcomes(
     reasons = Counter[tuple[str, str]]()
     for place, (record, run) in enumerate(zip(records, runs, strict=True)):
         if record.metrics:
-            outcomes = _evaluated(formulas, run, reasons)
+            outcomes = _evaluated(formulas, run, reasons, (Undefined, ConfigurationError))
             # The operands were only needed here, and would otherwise become columns.
             runs[place] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
     n_runs = sum(bool(record.metrics) for record in records)
@@ -119,15 +124,18 @@ def _formula(definition: Definition, known: set[str]) -> Formula:
 
 
 def _evaluated(
-    formulas: Mapping[str, Formula], run: RunRecord, reasons: Counter[tuple[str, str]]
+    formulas: Mapping[str, Formula],
+    run: RunRecord,
+    reasons: Counter[tuple[str, str]],
+    tolerated: tuple[type[Exception], ...] = (Undefined,),
 ) -> dict[str, float | None]:
-    """Return the outcomes of a run, and count why some have no value."""
+    """Return the outcomes of a run, and count the `tolerated` errors that leave one without a value."""
     outcomes: dict[str, float | None] = {}
     value_of = partial(_operand, run, outcomes)
     for name, formula in formulas.items():
         try:
             outcomes[name] = float(formula.evaluate(value_of))
-        except Undefined as reason:
+        except tolerated as reason:
             outcomes[name] = None
             reasons[name, str(reason)] += 1
     return outcomes
@@ -144,8 +152,19 @@ def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
     return value if isinstance(value, int | float) else None
 
 
-def setting_of(run: RunRecord, name: str) -> object:
-    """Return the setting of a run that a name stands for, or `ABSENT`."""
+def setting_of(run: RunRecord, name: str, key: str = "") -> object:
+    """Return the setting of a run that a name stands for, or `ABSENT`. `key` is that of the formula.
+
+    Raises:
+        ConfigurationError: Both a parameter and the run's intervention have that name.
+    """
+    other = overwritten_by(run.config, name)
+    if other is not None and change_step(run) is not None:
+        raise ambiguous_name(name, other, key)
+    return _first_setting(run, name)
+
+
+def _first_setting(run: RunRecord, name: str) -> object:
     if name == STEPS:  # no run key covers it
         return run.horizon
     settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
@@ -156,11 +175,15 @@ def setting_of(run: RunRecord, name: str) -> object:
 def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:
     """Return whether a name stands for a setting that is a number at some point."""
     examples = {run.label: run for run in runs}.values()
-    return any(isinstance(setting_of(run, name), int | float) for run in examples)
+    return any(isinstance(_first_setting(run, name), int | float) for run in examples)
 
 
 def with_formulas(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[RunRecord]:
-    """Return runs, which have all operands, with a metric for each formula."""
+    """Return runs, which have all operands, with a metric for each formula.
+
+    Raises:
+        ConfigurationError: A name is ambiguous; see `setting_of`.
+    """
     reasons = Counter[tuple[str, str]]()
     return with_metrics(runs, lambda run: _evaluated(formulas, run, reasons) if run.metrics else {})
 
@@ -199,7 +222,7 @@ def expect_outcomes(
         for operand in _formula(definition, known).operands:
             if (operand in known and operand != name) or _series_in(operand) in unseen:
                 continue
-            settings = [setting_of(run, operand) for run in points]
+            settings = [setting_of(run, operand, key) for run in points]
             if any(isinstance(each, int | float) for each in settings):
                 continue
             if any(each is not ABSENT for each in settings):

@@ -12,7 +12,9 @@ import math
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.analysis.courses import Course
@@ -33,10 +35,10 @@ from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_interface.seeds import SingleSeed
+from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.runs.draws import DRAWN
+from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -296,11 +298,36 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
         yield Doubt("unfinished", text, (name,))
     model = Provenance.of(stored_model(config["model"]))
     yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
+    ended = [row for row in rows if row.has_result]
+    if ended:
+        oldest = min(ended, key=attrgetter("id"))
+        yield from model.caveats_of_metrics(config, oldest.details, (row.metrics for row in ended))
+    seeded = SingleSeed.of(stored_model(config["model"]))
+    yield from seeded.shared_seed_doubts(_seeds_of_points(experiment, rows))
     shared = shared_seed_doubt(config)
     details = (model.details_for(_settings_of(experiment, r.point), r.details) for r in rows)
     if shared and not any(each.get("uses_no_randomness") for each in details):
         yield shared
     yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
+
+
+def _seeds_of_points(experiment: Experiment, rows: Sequence[RunRow]) -> list[PointSeeds]:
+    """Return the points with their replicates, or none if each has only one."""
+    if not any(row.replicate for row in rows):
+        return []
+    of_points: dict[int, list[RunRow]] = {}
+    for row in rows:
+        of_points.setdefault(row.point, []).append(row)
+    return [
+        PointSeeds(_settings_of(experiment, point), len(own), partial(_is_drawn, own))
+        for point, own in of_points.items()
+    ]
+
+
+def _is_drawn(rows: Sequence[RunRow], key: str) -> bool:
+    """Return whether the runs of a point differ in a setting."""
+    first = stored_setting(rows[0].config, key)
+    return DRAWN in rows[0].config and any(stored_setting(r.config, key) != first for r in rows)
 
 
 def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
@@ -99,6 +99,12 @@ class Provenance(Capability):
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt | str]:
         """Return warnings about a whole experiment, given the `Progress.details` of its runs."""
+        return ()
+
+    def caveats_of_metrics(
+        self, config: Stored, details: Stored, metrics: Iterable[Collection[str]]
+    ) -> Sequence[Doubt]:
+        """Return warnings, given the details of the oldest result, and the names of each result's metrics."""
         return ()
 
 

@@ -2,11 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Capability
+from quorumlab.sim_core.text.doubts import Doubt
+
+
+class PointSeeds(NamedTuple):
+    """What decides whether the replicates of a point share a seed."""
+
+    settings: Mapping[str, Any]
+    n_replicates: int
+    varies: Callable[[str], bool]
+    """Whether the replicates draw different values of a dotted key."""
 
 
 class SingleSeed(Capability):
@@ -33,3 +43,8 @@ class SingleSeed(Capability):
         """Return the seed that the model gets in a run. `point` has the stored settings."""
         del point, replicate
         return seed
+
+    def shared_seed_doubts(self, points: Sequence[PointSeeds]) -> Sequence[Doubt]:
+        """Return warnings about seeds among the settings, which are the same in all replicates."""
+        del points
+        return ()

@@ -32,6 +32,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from operator import not_
 from typing import Any, Literal
 
 from pydantic import Field
@@ -43,6 +44,8 @@ Kind = Literal["function", "method", "steps", "agentpy", "hydra", "script", "com
 SeedType = Literal["int", "int31", "numpy", "random", "random_state"]
 Source = Literal["metrics", "collectors", "recorder", "step", "attributes"]
 LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
+FURTHER_PLACES = "nested_seeds"
+"""The correction for a seed in a place where 0.7.0 did not look, such as a dictionary of the study."""
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
 
 
@@ -96,6 +99,8 @@ class Binding(Frozen):
     seed_type: SeedType = "int"
     further_seeds: dict[str, SeedType] = Field(default_factory=dict)
     """Other parameters that take a seed. Each gets a value of its own."""
+    unlike_seeds: Added[tuple[str, ...]] = Field((), exclude_if=not_)
+    """The parameters that have the name of a seed, but a default that shows them to be something else."""
     stop_when: str | None = Field(None, pattern=STOP_WHEN)
     """As the setting. With None, only a `running` that is the boolean False ends a run."""
     can_end: Added[bool] = False

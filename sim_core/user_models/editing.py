@@ -155,7 +155,9 @@ class EditedFiles:
 
 
 def value_at(values: Any, path: str) -> Any:
-    """Return what a dotted name leads to in nested dictionaries, or None."""
+    """Return what a dotted name leads to in nested dictionaries and lists, or None."""
     for part in path.split("."):
+        if isinstance(values, list | tuple):
+            values = {str(index): item for index, item in enumerate(values)}
         values = values.get(part) if isinstance(values, dict) else None
     return values

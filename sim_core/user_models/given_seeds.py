@@ -6,9 +6,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.seeds import SingleSeed
+from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.request import binding_of, seed_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.shared_seeds import shared_seed_doubts
 from quorumlab.sim_core.user_models.trials.check import seed_advice
 
 KEY = "experiment.seeds"
@@ -34,6 +36,10 @@ class ExternalSeed(SingleSeed):
             raise ConfigurationError(
                 f"{largest} is too large for NumPy's {taker}. Give seeds below 2**32", key=KEY
             )
+
+    def shared_seed_doubts(self, points: Sequence[PointSeeds]) -> Sequence[Doubt]:
+        """Return warnings about the seeds that stay fixed among the parameters."""
+        return shared_seed_doubts(points)
 
     def received_seed(self, point: Mapping[str, Any], seed: int, replicate: int) -> int:
         """Return the given seed, or the derived one. Points of early releases have no binding."""

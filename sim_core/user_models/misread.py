@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import COUNTERS
 from quorumlab.sim_core.user_models.restored import has_code_at_risk
 from quorumlab.sim_core.user_models.settings import ExternalSettings
@@ -26,12 +27,19 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 READERS = "readers"
 """Key of the version of the readers, in the details of a run in Python, or with tables or a `collect.file`."""
 VERSION = 3
+LACKS_ZEROS = Doubt(
+    "earlier-counters",
+    "Some runs have no value of {subjects}. If that comes from a Counter, an earlier release has "
+    "left out its zeros, and its means are too high",
+    advice="To find out, repeat the command with fresh=true experiment.keep_old=true.",
+)
 
 
-def may_lack_zeros(settings: ExternalSettings, details: Mapping[str, Any]) -> bool:
+def may_lack_zeros(settings: Mapping[str, Any], details: Mapping[str, Any]) -> bool:
     """Return whether a result may have metrics from a counter, without saying so."""
-    is_python = settings.binding is None or settings.binding.is_python
-    if not is_python or details.get(READERS, 1) >= 3:
+    if details.get(READERS, 1) >= 3 or not settings.get("frozen"):
+        return False
+    if dict(settings.get("binding") or {}).get("kind") in ("command", "program"):
         return False
     return has_code_at_risk(settings, details, _may_have_counters)
 

@@ -62,6 +62,7 @@ from quorumlab.sim_core.user_models.detection.detect import (
     with_binding,
     with_dictionaries,
 )
+from quorumlab.sim_core.user_models.detection.objects import with_seeds_in_objects
 from quorumlab.sim_core.user_models.detection.states import with_states
 from quorumlab.sim_core.user_models.frozen import (
     SOURCE_KEYS,
@@ -91,6 +92,7 @@ from quorumlab.sim_core.user_models.settings import (
     ExternalSettings,
     name_of,
 )
+from quorumlab.sim_core.user_models.trials.formulas import expect_unambiguous
 from quorumlab.sim_core.user_models.trials.intervention import (
     expect_fitting,
     expect_stepped,
@@ -186,6 +188,8 @@ class External(
         expect_stepped(found, loaded_model_of(given))
         found = with_states(found, loaded_model_of(given), values)
         found = with_enums(found, loaded_model_of(given))
+        found = with_seeds_in_objects(found, loaded_model_of(given))
+        expect_unambiguous(found, loaded_model_of(given), values)
         return values | {
             **_findings(found, values),
             "code": version.code,

@@ -15,9 +15,11 @@ never mentions it.
 
 from __future__ import annotations
 
+import ast
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import reduce
 from typing import Any, NamedTuple
 
@@ -250,6 +252,32 @@ def _by_name(parameter: str, value: str, signature: Values) -> str:
 def takes_text(maker: str) -> bool:
     """Return whether an entry of `classes` turns a stored text back into a value from Python."""
     return maker == LITERAL or maker.partition(":")[0].endswith(OF_CELLS)
+
+
+def with_literals(parameters: Mapping[str, Any], classes: Mapping[str, str]) -> Values:
+    """Return parameters with the values, and not the strings, that a Python call has stored as literals."""
+    texts = {name: parameters.get(name) for name, maker in classes.items() if maker == LITERAL}
+    values = dict(parameters)
+    for name, text in texts.items():
+        with suppress(ValueError, SyntaxError):  # the run says so
+            values[name] = ast.literal_eval(text) if isinstance(text, str) else text
+    return values
+
+
+def leaves(values: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the dotted place and the value of each named part of nested dictionaries, also within lists.
+
+    >>> list(leaves({"size": [9, 9], "wards": [{"seed": 1}]}))
+    [('size', [9, 9]), ('wards.0.seed', 1)]
+    """
+    for key, part in values.items() if isinstance(values, dict) else enumerate(values):
+        if isinstance(values, dict) and (not isinstance(key, str) or "." in key):
+            continue  # no dotted name leads there
+        is_list = isinstance(part, list | tuple)
+        if isinstance(part, dict) or (is_list and any(isinstance(each, dict) for each in part)):
+            yield from leaves(part, f"{prefix}{key}.")
+        else:
+            yield f"{prefix}{key}", part
 
 
 def _given(given: Values, signature: Values, prefix: str) -> Iterator[tuple[str, Any, Values]]:

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path, PurePath
 from typing import Any
@@ -22,7 +23,7 @@ from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.runs.records.checks import lost_tables
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
-from quorumlab.sim_core.user_models.misread import may_be_misread, may_lack_zeros
+from quorumlab.sim_core.user_models.misread import LACKS_ZEROS, may_be_misread, may_lack_zeros
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.restored import (
     UNCHECKED_WARM_UPS,
@@ -32,6 +33,7 @@ from quorumlab.sim_core.user_models.restored import (
     may_have_unchecked_warm_up,
 )
 from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSettings
+from quorumlab.sim_core.user_models.shared_seeds import without_seed_doubts
 from quorumlab.sim_core.versions.store import (
     VersionStore,
     changed_files,
@@ -89,7 +91,7 @@ class ExternalProvenance(Provenance):
         The result's tables must be whole, its inputs beyond the version must be unchanged, and no
         earlier release may have misread its output (`misread.py`) or shared its warm-up (`restored.py`).
         """
-        if may_have_unchecked_warm_up(settings, details) or may_lack_zeros(settings, details):
+        if may_have_unchecked_warm_up(settings, details) or may_lack_zeros(vars(settings), details):
             return False
         if settings.intervention and may_have_lost_views(settings, details):
             return False
@@ -105,7 +107,9 @@ class ExternalProvenance(Provenance):
 
     def can_share_resumed(self, settings: Any, details: Stored) -> bool:
         """Return False if an earlier release may have lost state at a checkpoint (`restored.py`)."""
-        return not (may_have_lost_state(settings, details) or may_have_lost_views(settings, details))
+        return not (
+            may_have_lost_state(settings, details) or may_have_lost_views(settings, details)
+        )
 
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return a reason if an earlier release has seeded or read the model in another way."""
@@ -124,10 +128,12 @@ class ExternalProvenance(Provenance):
     def details_for(self, settings: Stored, details: dict[str, Any]) -> dict[str, Any]:
         """Say that a run is cut off only if the point has the default number of steps.
 
-        Earlier releases have guessed `uses_no_randomness` from words in the code. It is left out.
+        Earlier releases have guessed `uses_no_randomness` from words in the code. It is left out, and so
+        are the warnings about shared seeds (`shared_seeds.py`).
 
         This is decided when results are read, because experiments with different settings share runs.
         """
+        details = without_seed_doubts(details)
         if "uses_no_randomness" not in details and "is_cut_off" not in details:
             return details  # many runs may share them
         found = {k: v for k, v in details.items() if k not in ("uses_no_randomness", "is_cut_off")}
@@ -151,6 +157,16 @@ class ExternalProvenance(Provenance):
         if has_earlier_runs and config.get(INTERVENTION) and config.get("checkpoints") is not False:
             found.append(UNCHECKED_WARM_UPS)
         return [*found, TWIN_STREAMS] if may_have_twin_streams(config) else found
+
+    def caveats_of_metrics(
+        self, config: Stored, details: Stored, metrics: Iterable[Collection[str]]
+    ) -> Sequence[Doubt]:
+        """Warn of the metrics that only some runs have, if they may come from a counter (`misread.py`)."""
+        if not may_lack_zeros(config, details):
+            return ()
+        distinct = set(map(frozenset, metrics))
+        names = sorted(frozenset().union(*distinct) - frozenset.intersection(*distinct))
+        return [replace(LACKS_ZEROS, subjects=tuple(names))] if names else []
 
 
 @lru_cache(maxsize=256)

@@ -22,12 +22,16 @@ import hashlib
 from functools import lru_cache
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.user_models.binding import Binding
+from quorumlab.sim_core.text.infinity import as_literal
+from quorumlab.sim_core.user_models.binding import FURTHER_PLACES, Binding
+from quorumlab.sim_core.user_models.editing import value_at
 from quorumlab.sim_core.user_models.intervention import STEP, values_of
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
+from quorumlab.sim_core.user_models.parameters import LITERAL, with_literals
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
 
 SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
@@ -76,6 +80,12 @@ def seeds_of(settings: ExternalSettings, replicate: Replicate) -> dict[str, tupl
     seeds = {path: (str(kind), derived_seed(seed, f".{path}")) for path, kind in further.items()}
     if binding.seed_parameter:
         seeds[binding.seed_parameter] = binding.seed_type, seed
+    if FURTHER_PLACES in binding.corrections:  # a draw may have given a value to such a place
+        return {
+            path: each
+            for path, each in seeds.items()
+            if value_at(settings.parameters, path) is None
+        }
     return seeds
 
 
@@ -126,6 +136,7 @@ def prepared_request(
         "has_edits": False,
         "known": None if binding.kind == "script" else loaded.description.get("known"),
     }
+    _put_seeds_into_literals(request)
     step = settings.intervention.get(STEP)
     if step is not None:
         function = settings.intervention.get(APPLY)
@@ -139,3 +150,13 @@ def prepared_request(
         request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
         request["constants"] = [*settings.parameters, *seeds]
     return request
+
+
+def _put_seeds_into_literals(request: Request) -> None:
+    """Write a seed into the string of a dictionary that a Python call has passed."""
+    for path in list(request["seeds"]):
+        name, is_inside, _ = path.partition(".")
+        if is_inside and request["classes"].get(name) == LITERAL:
+            _, seed = request["seeds"].pop(path)
+            values = with_literals(request["parameters"], {name: LITERAL})
+            request["parameters"][name] = as_literal(with_values(values, {path: seed})[name])

@@ -55,7 +55,9 @@ def may_have_lost_state(settings: ExternalSettings, details: Mapping[str, Any]) 
     is_stepped = settings.binding is not None and settings.binding.kind == "steps"
     if not (is_stepped and is_of_earlier_release(details)):
         return False
-    return _is_installed(settings) or has_code_at_risk(settings, {}, _may_have_incomplete_objects)
+    return _is_installed(settings) or has_code_at_risk(
+        vars(settings), {}, _may_have_incomplete_objects
+    )
 
 
 def may_have_lost_views(settings: ExternalSettings, details: Mapping[str, Any]) -> bool:
@@ -63,7 +65,7 @@ def may_have_lost_views(settings: ExternalSettings, details: Mapping[str, Any]) 
     is_stepped = settings.binding is not None and settings.binding.kind == "steps"
     if not is_stepped or settings.checkpoints is False or details.get("checkpoint_format", 1) >= 3:
         return False
-    return _is_installed(settings) or has_code_at_risk(settings, details, may_have_views)
+    return _is_installed(settings) or has_code_at_risk(vars(settings), details, may_have_views)
 
 
 def _is_installed(settings: ExternalSettings) -> bool:
@@ -76,11 +78,11 @@ def _may_have_incomplete_objects(sources: Collection[bytes]) -> bool:
 
 
 def has_code_at_risk(
-    settings: ExternalSettings, details: Mapping[str, Any], is_at_risk: Judge
+    settings: Mapping[str, Any], details: Mapping[str, Any], is_at_risk: Judge
 ) -> bool:
     """Judge the Python files that a run has used. If its details do not say which, judge all."""
     use = Use.of(details.get("used") or {})
-    return _has_code_at_risk(settings.workspace, settings.frozen, use, is_at_risk)
+    return _has_code_at_risk(Path(settings["workspace"]), settings["frozen"], use, is_at_risk)
 
 
 @lru_cache(maxsize=64)

@@ -7,6 +7,7 @@ adds the names of a script's constants, of the `parameter_file` and of the `temp
     needed         the names without a default
     others         the names whose default is not recorded, such as an object or a computed value
     objects        for each argument that is built from nested parameters, its own signature
+    contents       the same for other dictionaries and data classes, which are only searched for seeds
     takes_any      whether unknown names are accepted too, as with `**kwargs`
     of_files       the names that go only into files, and are not passed as arguments
     unlike_seeds   the names that must not be taken for a seed, whatever they are called
@@ -102,13 +103,19 @@ def nested(signature: Values, name: str) -> Values | None:
     return found
 
 
-def paths(signature: Values, given: Any, prefix: str = "") -> Iterator[tuple[str, Values]]:
-    """Yield the dotted name and signature of all parameters, outer ones first."""
+def paths(
+    signature: Values, given: Any, prefix: str = "", *, with_contents: bool = False
+) -> Iterator[tuple[str, Values]]:
+    """Yield the dotted name and signature of all declared parameters, outer ones first."""
     given = given if isinstance(given, dict) else {}
     yield from ((prefix + name, signature) for name in names_of(signature))
     for name in names_of(signature):
         inner = nested(signature, name)
+        if with_contents and not inner:
+            inner = signature.get("contents", {}).get(name)
         if isinstance(given.get(name), str):  # the whole object is made of this text
             continue
         if inner and (given.get(name) is not None or not inner.get("is_optional")):
-            yield from paths(inner, given.get(name), f"{prefix}{name}.")
+            yield from paths(
+                inner, given.get(name), f"{prefix}{name}.", with_contents=with_contents
+            )

@@ -5,6 +5,7 @@ that is not enough on one *trial* of a few steps. A setting of the user's always
 
 - `detect.py` decides the kind of model, the number of steps, what ends a run, and when it is read.
 - `seeds.py` decides which parameters take a seed.
+- `objects.py` finds the seeds inside the objects that a Python call passes.
 - `states.py` decides whether agents are counted in each state.
 
 For `def shop(tills=2, seed=None)`, the description is enough: the model is called once for each run, and

@@ -40,6 +40,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding import (
+    FURTHER_PLACES,
     Binding,
     FirstLook,
     Kind,
@@ -87,7 +88,7 @@ def detected(
     kind, method, trial = _way_of(settings, loaded, experiment)
     expect_python_object(settings, kind)
     signature = loaded.signature_as(settings, kind, method)
-    seeds = SeedGuess(settings, signature, description.get("seed_words", []))
+    seeds = SeedGuess(settings, kind, signature, description.get("seed_words", []))
     seed_names = [*filter(None, [seeds.first]), *seeds.further]
     way_out = _other_method(settings, description, method)
     parameters = recorded(settings, signature, kind, seed_names, way_out)
@@ -102,6 +103,7 @@ def detected(
     }
     corrections = {
         "seed_parameter": seeds.has_refused_a_name and kind not in ("command", "script"),
+        FURTHER_PLACES: seeds.has_further_places,
         "libraries": description.get("has_indirect_libraries"),
     }
     binding = Binding(
@@ -142,7 +144,7 @@ def default_parameters(settings: ExternalSettings, loaded: LoadedModel) -> dict[
     if not (description["form"] == "command" or description.get("may_be_started")):
         kind, method, _ = _way_of(settings, loaded, {})
     signature = loaded.signature_as(settings, kind, method)
-    seeds = SeedGuess(settings, signature, description.get("seed_words", []))
+    seeds = SeedGuess(settings, kind, signature, description.get("seed_words", []))
     seed_names = [*filter(None, [seeds.first]), *seeds.further]
     return recorded(settings.model_copy(update={"parameters": {}}), signature, kind, seed_names)
 

@@ -12,6 +12,12 @@ A missed seed makes all replicates equal, and a wrong one overwrites a real para
 For `def town(seed=1, random_seed=2, layout_seed=3)`, `seed` is the first, and `random_seed` is a further
 seed. `layout_seed` only gets a warning, because such a seed is often meant to stay fixed.
 
+A seed may also be where no signature declares it: in a dictionary that the study supplies, or in a default
+that JSON cannot hold. Such candidates follow the same rules, but come after all others. Releases up to 0.7.0
+did not look there, and the seeds that they did find must stay as they are.
+
+A parameter that the user has given a value keeps it, and `shared_seeds.py` warns of that. `null` is no value.
+
 The settings `seed_parameter` and `further_seeds` replace the guesses.
 """
 
@@ -24,9 +30,10 @@ from quorumlab.sim_core.config.seeds import EXAMPLE
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
-from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, warning_fields
+from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Kind, warning_fields
 from quorumlab.sim_core.user_models.editing import value_at
 from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.parameters import leaves, with_literals
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.signatures import names_of, paths
 
@@ -45,11 +52,20 @@ SET_PER_REPLICATE = (
 )
 
 
+def has_usual_name(path: str) -> bool:
+    """Return whether the last part of a dotted name is one of the `SEED_NAMES`."""
+    return _plain_name(path) in PLAIN_NAMES
+
+
+def _plain_name(path: str) -> str:
+    return path.rpartition(".")[2].replace("_", "").lower()
+
+
 class SeedGuess:
     """The parameters of a model that take seeds, given the user's own values."""
 
     def __init__(
-        self, settings: ExternalSettings, signature: Values, seed_words: list[str]
+        self, settings: ExternalSettings, kind: Kind, signature: Values, seed_words: list[str]
     ) -> None:
         """`seed_words` are the names of which the model's code makes a seed.
 
@@ -58,10 +74,17 @@ class SeedGuess:
         """
         self._settings = settings
         self._signature = signature
-        self._owners = dict(
-            paths(signature, {name: Values() for name in settings.classes} | settings.parameters)
-        )
-        ranked = [path for *_, path in sorted(self._ranked(seed_words))]
+        self._kind = kind
+        self._given = with_literals(settings.parameters, settings.classes)
+        built = {name: Values() for name in settings.classes} | settings.parameters
+        declared = dict(paths(signature, built))
+        self._owners = dict(paths(signature, built, with_contents=True))
+        if kind not in ("command", "program"):  # they get their seeds in other ways
+            for path, value in leaves(self._given):
+                if value is None and has_usual_name(path) and path not in self._owners:
+                    self._owners[path] = {"parameters": {path.rpartition(".")[2]: None}}
+        candidates = [path for *_, path in sorted(self._ranked(seed_words))]
+        ranked = [path for path in candidates if path in declared]
         usual = [path for path in ranked if self._could_be_a_seed(path)]
         first = next(iter(usual), None)
         named = settings.seed_parameter
@@ -78,10 +101,31 @@ class SeedGuess:
         # keys.
         self.has_refused_a_name = usual != ranked and (named is None or self.is_confirmed)
         self._expect_valid()
+        undeclared = [path for path in candidates if path not in declared]
+        self.has_further_places = not named and self._add(undeclared, usual)
+        """Whether a seed goes where 0.7.0 has put none. This changes the run keys too."""
+        self.is_confirmed &= not self.has_further_places
+
+    def _add(self, candidates: list[str], usual: list[str]) -> bool:
+        """Give seeds to candidates that no signature declares. Return whether any has got one."""
+        free = [
+            path
+            for path in candidates
+            if self._could_be_a_seed(path)
+            and value_at(self._given, path) is None
+            and path not in self.further
+        ]
+        before = (self.first, len(self.further))
+        if free and self.first is None:
+            self.first = free[0]
+        if self._settings.further_seeds is None:
+            others = (path for path in free if path != self.first)
+            self.further += [path for path in others if self._is_further_seed(path, usual + free)]
+        return before != (self.first, len(self.further))
 
     def fields(self) -> Values:
         """Return the fields of the binding. A parameter that has a value keeps it."""
-        given = self._settings.parameters
+        given = self._given
         first = self.first
         is_fixed = (
             first and not self._settings.seed_parameter and value_at(given, first) is not None
@@ -89,23 +133,26 @@ class SeedGuess:
         further = {
             path: self._type_of(path) for path in self.further if value_at(given, path) is None
         }
-        key = f"parameters.{first}"
-        fixed = [
-            Doubt("seed-is-set", f"{key} is set, so all replicates get the same {first}.", (key,))
+        unlike = [
+            path
+            for path in self._owners
+            if self._kind != "command"
+            and (has_usual_name(path) or LIKE_A_SEED.fullmatch(path.rpartition(".")[2]))
+            and not self._could_be_a_seed(path)
         ]
         return {
             "seed_parameter": None if is_fixed else first,
             "seed_type": self._settings.seed_type or self._type_of("" if is_fixed else first or ""),
             "further_seeds": further,
-            **warning_fields(fixed if is_fixed else list(self._unseeded(further))),
+            "unlike_seeds": unlike,
+            **warning_fields([] if is_fixed else list(self._unseeded(further))),
         }
 
     def _ranked(self, seed_words: list[str]) -> Iterator[tuple[int, int, str]]:
         for path, owner in self._owners.items():
             name = path.rpartition(".")[2]
-            plain = name.replace("_", "").lower()
-            if plain in PLAIN_NAMES:
-                yield path.count("."), PLAIN_NAMES.index(plain), path
+            if has_usual_name(path):
+                yield path.count("."), PLAIN_NAMES.index(_plain_name(path)), path
             elif name in owner.get("generators", ()) or (
                 REPLICATE_NAME.fullmatch(name) and name in seed_words
             ):
@@ -150,7 +197,7 @@ class SeedGuess:
                 if isinstance(items, list)
                 else []
             )
-            if any(
+            if value_at(self._given, path) is None and any(
                 LIKE_A_SEED.fullmatch(key) and type(v) is int
                 for each in records
                 for key, v in each.items()
@@ -168,6 +215,10 @@ class SeedGuess:
             path: path.rpartition(".")[2]
             for path in self._owners
             if path not in (self.first, *further)
+            and (
+                value_at(self._given, path) is None
+                or not LIKE_A_SEED.fullmatch(path.rpartition(".")[2])
+            )
         }
         fixed = [
             path

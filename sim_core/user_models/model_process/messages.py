@@ -30,6 +30,7 @@ Task = Literal[
     "reporters",
     "own_way",
     "spell",
+    "objects",
     "script",
     "measure",
 ]
@@ -72,6 +73,7 @@ class Request(TypedDict, total=False):
     called: Sequence[str]  # the reporters that the task `reporters` calls
     taken: list[str]  # names that `spell` must avoid
     script: str
+    watches_seeds: bool  # see `trials.unseeded`
     order: Values  # what to `measure`, with the `launcher` of a profiler and a script's `source`
     launcher: list[str]
     source: str
@@ -116,7 +118,8 @@ class Response(TypedDict, total=False):
     collections: int
     readings: list[Values]
     means: Values
-    found: Values  # by `spell`, `measure`, `intervention` or `reporters`
+    unseeded: Values  # the function that got no seed, by the file and line of its call
+    found: Values  # by `spell`, `measure`, `intervention`, `reporters`, `objects` or `short_run`
 
 
 class Description(TypedDict, total=False):

@@ -40,6 +40,7 @@ from typing import Any, NoReturn
 from . import forking
 from .calling.adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .calling.arguments import describe, docstrings_of, parameters_of
+from .calling.contents import integers_in
 from .calling.facts import facts_of
 from .calling.intervention import Intervention
 from .calling.loading import (
@@ -210,6 +211,9 @@ class PythonModel:
         if task == "spell":
             yield {"done": True, "found": self._spell(adapter, request)}
             return
+        if task == "objects":
+            yield {"done": True, "found": _integers_in_objects(request)}
+            return
         given = with_seeds(request["parameters"], request["seeds"])
         try:
             if task is None:
@@ -221,8 +225,8 @@ class PythonModel:
                     del counters[model]
                 return
             if task == "short_run":
-                deque(self._run(adapter, given, request), maxlen=0)
-                yield {"done": True}
+                (last,) = deque(self._run(adapter, given, request), maxlen=1)
+                yield {"done": True, "found": dict.fromkeys(last["metrics"])}
                 return
             if task == "reporters":
                 yield {"done": True, "found": self._state_with_reporters(adapter, given, request)}
@@ -465,3 +469,13 @@ def _results_of_call(
 def _has_no_number(value: Any) -> bool:
     report = Report()
     return report.are_texts(report.flatten(value, has_series=True))
+
+
+def _integers_in_objects(request: Request) -> Values:
+    """Return the integers in the arguments that are made of a string, by their dotted places."""
+    found = {}
+    for name, make in request["classes"].items():
+        label = request["parameters"].get(name)
+        if isinstance(label, str):
+            found.update(integers_in(make(label), name))
+    return found

@@ -112,7 +112,7 @@ class PythonScript:
                 report.warn(FROM_VARIABLES | {"advice": advice or FROM_VARIABLES["advice"]})
             elif advice:
                 raise Unusable(f"{self.target} reported no number. {advice}")
-        if not metrics:
+        if not (metrics or report.counters.at_end):  # an empty counter has only zeros
             raise Unusable(
                 f"{self.target} reported no number. Print lines such as 'wait: 2.5', or name its "
                 "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "

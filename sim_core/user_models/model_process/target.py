@@ -83,7 +83,9 @@ class Target:
     def execute(self, request: Request) -> Iterator[Response]:
         """Yield the responses to a request, as its binding says."""
         if request["task"] == "script":
-            return run_script(request["script"], self.folder)
+            return run_script(
+                request["script"], self.folder, watches_seeds="watches_seeds" in request
+            )
         if request["task"] == "measure":
             from .probe.launch import measure  # it imports `threading`, which slows every fork
 

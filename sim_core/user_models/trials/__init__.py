@@ -6,7 +6,8 @@ A signature does not tell everything, so the model is executed too:
 1. Before the runs, `first_steps.py` makes *the trial of the model*. A few steps show, for example,
    whether its attribute `running` says when it ends. `detection/detect.py` decides from what they show.
 2. `intervention.py` makes the model once, and tries the assignments of an intervention.
-3. `reporters.py` makes a short run with the reporters of `collect.reporters`.
+3. `reporters.py` makes a short run with the reporters of `collect.reporters`. `formulas.py` makes such a
+   run if a name in a formula may be ambiguous.
 4. `table_sizes.py` takes a few steps to estimate the size of the runs' tables.
 5. During the experiment, `check.py` repeats one run in an independent way, and warns if it differs. It
    also has that run repeated with and without its reporters.

@@ -13,6 +13,8 @@ is simply started again.
 4. A class may have its *own way* to run, a method such as `run()`, while quorumlab calls `step()`. After
    a short run that method is tried too, because it may do more than call `step()`.
 5. A run with `collect.reporters` is also repeated with and without them (`reporters.py`).
+6. If the numbers differ, the script runs once more, to name the lines that make a generator without a seed
+   (`model_process/trials/unseeded.py`).
 
 There are three verdicts. The run is `reproducible`, or it is not and gets a warning such as "Two runs
 with the same seed differ in wait (0.5 and 51.53)". Or the seed is *unchecked*, with a warning too,
@@ -25,6 +27,7 @@ unless `check_seed=false`.
 
 from __future__ import annotations
 
+import logging
 import re
 import time
 from collections.abc import Callable, Collection, Generator
@@ -52,6 +55,7 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.steps import one_by_one
 from quorumlab.sim_core.user_models.trials.reporters import effects_of_reporters
 
+LOG = logging.getLogger("quorumlab.experiment")
 Differences = dict[str, tuple[Any, Any]]
 Ask = Callable[[Request], Generator[Response]]
 REPEATED_SECONDS = 5.0
@@ -108,8 +112,11 @@ class Check:
         has_time = self._is_whole and may_run_more and self._change_step is None
         if seconds <= WHOLE_SECONDS and not self._is_resumed:
             self._is_whole |= not _defined(done["metrics"]) <= _defined(*self.steps)
-        details = self._by_script(done, ask) | {"seed_advice": seed_advice(self._binding)}
-        if self._binding.kind == "command" and self._binding.seed_parameter is None:
+        may_search = may_run_more and (seconds <= WHOLE_SECONDS or bool(self.steps))
+        details = self._by_script(done, ask, may_search=may_search)
+        details["seed_advice"] = seed_advice(self._binding)
+        has_seed = self._binding.seed_parameter or self._binding.further_seeds
+        if self._binding.kind == "command" and not has_seed:
             details["gets_no_seed"] = True
         if self._binding.own_way and has_time and details.get("reproducible") is not False:
             limit = min(max(OWN_WAY_SECONDS, OWN_WAY_TIMES * seconds), REPEATED_SECONDS)
@@ -134,7 +141,7 @@ class Check:
             return []  # reporters come after a call, and so cannot affect its course
         return effects_of_reporters(request, ask)
 
-    def _by_script(self, done: Response, ask: Ask) -> Details:
+    def _by_script(self, done: Response, ask: Ask, *, may_search: bool) -> Details:
         has_only_categories = not done["metrics"] and bool(done.get("categories"))
         try:
             if has_only_categories:
@@ -155,7 +162,8 @@ class Check:
             return {"warnings": [replace(UNCHECKED, subjects=names).to_json()]}
         if not differences:
             return {"reproducible": True}
-        advice = seed_advice(self._binding)
+        may_search &= self._binding.is_python and not has_only_categories
+        advice = _advice(self._binding, self._unseeded(done, ask) if may_search else {})
         doubt = Doubt(
             "not-reproducible",
             f"Two runs with the same seed differ in {_in_words(differences, 'and')}",
@@ -163,6 +171,17 @@ class Check:
             f"{advice} To repeat one by hand: quorumlab replay RUN --script",
         )
         return {"reproducible": False, "warnings": [doubt.to_json()]}
+
+    def _unseeded(self, done: Response, ask: Ask) -> Values:
+        """Return the functions that the model calls without a seed, by the file and line of the call."""
+        found = Values()
+        try:
+            with closing(ask(self._request(done, ask) | {"watches_seeds": True})) as responses:
+                for response in responses:
+                    found |= response.get("unseeded", {})
+        except (ModelFailed, RunTimeout) as error:  # the warning is given all the same
+            LOG.info("the search for generators without a seed has ended early: %s", error)
+        return found
 
     def _other_categories(self, done: Response, ask: Ask) -> Differences:
         """Repeat the run itself, since its script prints only numbers. Return the categories that differ."""
@@ -174,17 +193,24 @@ class Check:
     def _repeat(self, done: Response, ask: Ask) -> list[Response]:
         """Return the steps and the results of the script."""
         settings = self._settings
+        if self._binding.kind == "command" and not (settings.parameter_file or settings.templates):
+            # Its script would only start the same line, at twice the cost.
+            request = prepared_request(settings, self._replicate, self._loaded)
+            (last,) = ask(request | {"isolation": "fork", "edits": {}})
+            return [last | {"means": _means(last)}]
+        with closing(ask(self._request(done, ask))) as responses:
+            return list(responses)
+
+    def _request(self, done: Response, ask: Ask) -> Request:
+        """Return the request that runs the script."""
+        settings = self._settings
         loaded = self._loaded
         request = prepared_request(settings, self._replicate, loaded)
         request |= {"isolation": "fork", "edits": {}}  # the script makes its own
-        if self._binding.kind == "command" and not (settings.parameter_file or settings.templates):
-            (last,) = ask(request)  # its script would only start the same line, at twice the cost
-            return [last | {"means": _means(last)}]
         steps = settings.simulation.steps if self._is_whole else self.steps[-1][STEP]
         found = Found(list(done["metrics"]), done.get("source"), done.get("mesa_seed"))
         script = script_of(settings, self._replicate, loaded, found, ask, steps=steps)
-        with closing(ask(request | {"task": "script", "script": script})) as responses:
-            return list(responses)
+        return request | {"task": "script", "script": script}
 
     def _compare(self, done: Response, responses: list[Response]) -> tuple[Differences, set[str]]:
         """Return the differences at the end, or else in the first step with any; and what was compared."""
@@ -272,6 +298,35 @@ def _defined(*readings: Values) -> set[str]:
 
 def _means(done: Response) -> Values:
     return {name: mean_of(values) for name, values in done["series"].items() if len(values) > 1}
+
+
+def _advice(binding: Binding, unseeded: Values) -> str:
+    """Return what to do if two runs with the same seed differ."""
+    if not binding.is_python:
+        return seed_advice(binding)
+    seed = "a constant SEED" if binding.kind == "script" else "a parameter `seed` of the model"
+    seed = f"`{binding.seed_parameter}`" if binding.seed_parameter else seed
+    if unseeded:
+        calls = [f"{place} calls {name}() without a seed" for place, name in unseeded.items()]
+        remedies = []
+        if any(name.endswith(".seed") for name in unseeded.values()):
+            remedies.append(
+                "Remove that call of seed(), since quorumlab seeds the global generators."
+            )
+        if not all(name.endswith(".seed") for name in unseeded.values()):
+            remedies.append(f"Pass {seed} to the generator.")
+            if not binding.seed_parameter:
+                remedies.append(
+                    "If a parameter is meant for that already, set seed_parameter=NAME."
+                )
+        return f"{listed(calls[:SHOWN])}, which takes one from the operating system. {' '.join(remedies)}"
+    if binding.seed_parameter:
+        return seed_advice(binding)
+    return (
+        f"Look for a generator that is made without a seed, and pass {seed} to it. If a parameter is "
+        "meant for that already, set seed_parameter=NAME. Other causes are code that reads the clock, "
+        "and a loop over a set of objects."
+    )
 
 
 def seed_advice(binding: Binding) -> str:

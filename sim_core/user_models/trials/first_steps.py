@@ -5,7 +5,7 @@ should be run in the same way, so `trial_of` takes the first *clear* trial for a
 an earlier experiment has stored. A trial is not clear if the model fails, or if it leaves open when the
 model collects its data. Then the next point is tried, up to `MAX_TRIALS`.
 
-A parameter that a design, search or calibration will vary has no value yet. `_with_factors` gives it
+A parameter that a design, search or calibration will vary has no value yet. `with_factors` gives it
 one, so that a model without a default for it can be tried.
 """
 
@@ -69,7 +69,7 @@ def trial_of(
     if clear := next((trial for trial in tried.values() if trial.is_clear), None):
         return clear
     settings = settings.model_copy(
-        update={"binding": draft, "parameters": _with_factors(settings.parameters, experiment)}
+        update={"binding": draft, "parameters": with_factors(settings.parameters, experiment)}
     )
     if missing(loaded.call(settings), draft, loaded.signature(settings)):
         return FirstLook(failure="it needs parameters")
@@ -84,7 +84,7 @@ def shows_states(
 ) -> bool:
     """Return whether a new trial finds states of agents. It serves all points that read the same."""
     binding = binding_of(settings)
-    parameters = _with_factors(settings.parameters, experiment)
+    parameters = with_factors(settings.parameters, experiment)
     settings = settings.model_copy(update={"parameters": parameters})
     if missing(loaded.call(settings), binding, loaded.signature(settings)):
         return False
@@ -93,7 +93,7 @@ def shows_states(
     return bool(trial.has_states)
 
 
-def _with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> dict[str, Any]:
+def with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> dict[str, Any]:
     """Return parameters with a value for each factor that will vary: the first, or a typical one."""
     first = {}
     for section in ("design", "optimise", "uncertainty", "calibrate"):

@@ -70,6 +70,21 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
 
     if has_tried_reporters(loaded.checkout.version, settings):
         return None
+    try:
+        short_run(settings, loaded, "the reporters")
+    except ModelFailed as error:
+        if str(error).startswith(KEY):
+            return loaded.explained(error)
+        LOG.info("the reporters are not checked ahead: %s", error)  # the runs say why they fail
+    return None
+
+
+def short_run(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> list[str]:
+    """Return the names of the metrics after a few steps. `checked` says what the run is for.
+
+    Raises:
+        ModelFailed: the model or a reporter has failed, or they take too long.
+    """
     request = prepared_request(settings, Replicate(1, 0), loaded)
     if binding_of(settings).is_stepwise:
         request["steps"] = min(request["steps"], TRIAL_STEPS)
@@ -84,16 +99,10 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
             raise ModelFailed("the model takes too long")
         if not has_told and seconds > QUIET_SECONDS:
             has_told = True
-            what = f"starting {name_of(settings.program)} once, to check the reporters"
+            what = f"starting {name_of(settings.program)} once, to check {checked}"
             note_early(what)
 
-    try:
-        loaded.answer(request, poll)
-    except ModelFailed as error:
-        if str(error).startswith(KEY):
-            return loaded.explained(error)
-        LOG.info("the reporters are not checked ahead: %s", error)  # the runs say why they fail
-    return None
+    return list(loaded.answer(request, poll)["found"])
 
 
 def effects_of_reporters(

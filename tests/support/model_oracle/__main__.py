@@ -33,7 +33,7 @@ def main():
     parser.add_argument("first_seed", type=int)
     parser.add_argument("--processes", type=int, default=2)
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep failing cases there")
-    parser.add_argument("--only", choices=PARTS, help="leave out the other part")
+    parser.add_argument("--only", choices=PARTS, help="leave out the other parts")
     options = parser.parse_args()
     seeds = range(options.first_seed, options.first_seed + options.count)
     broken, reached, n_failed, seconds = defaultdict(list), Counter(), 0, 0.0

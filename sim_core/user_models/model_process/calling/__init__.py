@@ -16,6 +16,7 @@ For each run of a function or class (`../python_model.py` joins these parts):
 
 1. `seeds` gives the run's seed to one place, and derived seeds to the other generators.
 2. `arguments` turns the JSON values of the parameters into the types that the model expects.
+   `contents` looks for seeds in the values that JSON cannot hold.
 3. The *adapter* that the binding names makes the call (`adapters`, `hydra_app`). It returns the
    finished result, or a *stepper* with the constructed model.
 4. The stepper takes one step at a time (`stepping`, `agentpy_stepping`), until the horizon or until

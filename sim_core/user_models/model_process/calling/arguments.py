@@ -35,6 +35,7 @@ from typing import Any
 
 from ..hooks import is_from
 from ..protocol import Unusable, Values
+from .contents import default_value
 from .source import names_in
 
 Parameters = dict[str, Parameter]
@@ -46,6 +47,8 @@ REPLACE = "_replace_"
 NUMBER_KEYS = "_number_keys_"
 """Lists the keys of a dictionary that were not text before they became JSON."""
 MAX_DEPTH = 3
+MAX_KEYS = 1_000
+"""A default dictionary with more is data, and is not searched for seeds."""
 LAZY_ANNOTATIONS: Values = {"annotation_format": 3} if sys.version_info >= (3, 14) else {}
 """`Format.FORWARDREF`: an annotation may name what is imported for type checkers only."""
 SEED_TYPES = {"Generator": "numpy", "RandomState": "random_state", "Random": "random"}
@@ -146,8 +149,11 @@ def is_plain(value: Any) -> bool:
     return not hasattr(value, "_fields")
 
 
-def describe(parameters: Parameters, depth: int = 0) -> Values:
-    """Return plain defaults, names without a default, other names, and the same of nested objects."""
+def describe(parameters: Parameters, depth: int = 0, above: tuple[int, ...] = ()) -> Values:
+    """Return plain defaults, names without a default, other names, and the same of nested objects.
+
+    `above` has the `id` of the defaults and classes that lead here, which may contain themselves.
+    """
     found: Values = {"parameters": {}, "needed": [], "others": [], "objects": {}, "generators": {}}
     for name, each in parameters.items():
         if each.kind is each.VAR_KEYWORD:
@@ -170,6 +176,8 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
             nested = found["objects"][name] = describe(parameters_of(kind), depth + 1)
             nested["others"] += _settable(kind if each.default in (None, EMPTY) else each.default)
             nested.update(is_optional=each.default is None, docstrings=docstrings_of(kind))
+        elif contents := _contents(kind, each.default, above):
+            found.setdefault("contents", {})[name] = contents
         if each.default is EMPTY:
             found["needed"].append(name)
         elif is_plain(each.default):
@@ -177,6 +185,27 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
         else:
             found["others"].append(name)
     return found
+
+
+def _contents(kind: Any, default: Any, above: tuple[int, ...]) -> Values | None:
+    """Describe a dictionary or a data class that is neither a plain default nor among the `objects`."""
+    value = default_value(default)
+    is_recorded = value is default and is_plain(default)
+    if isinstance(value, dict) and not is_recorded and len(value) <= MAX_KEYS:
+        source: Any = value
+        parameters = {
+            key: Parameter("any", Parameter.KEYWORD_ONLY, default=part)
+            for key, part in value.items()
+            if isinstance(key, str) and key.isidentifier()
+        }
+    elif dataclasses.is_dataclass(kind):
+        source = kind
+        parameters = parameters_of(kind)
+    else:
+        return None
+    if id(source) in above:
+        return None
+    return describe(parameters, MAX_DEPTH, (*above, id(source))) | {"is_optional": default is None}
 
 
 def docstrings_of(factory: Any, *methods: str) -> list[str]:
@@ -284,16 +313,25 @@ def with_values(given: Values, values: Values) -> Values:
 
     >>> with_values({"ward": {"beds": 2}}, {"ward.seed": 7})
     {'ward': {'beds': 2, 'seed': 7}}
+    >>> with_values({"wards": [{"seed": 1}, {"seed": 2}]}, {"wards.1.seed": 7})
+    {'wards': [{'seed': 1}, {'seed': 7}]}
     """
     found = dict(given)
     for dotted, value in values.items():
-        *path, name = dotted.split(".")
-        place = found
-        for part in path:
-            place[part] = dict(place.get(part) or {})
-            place = place[part]
-        place[name] = value
+        found = _with_value(found, dotted.split("."), value)
     return found
+
+
+def _with_value(holder: Any, path: list[str], value: Any) -> Any:
+    if not path:
+        return value
+    name, *rest = path
+    if type(holder) in (list, tuple) and name.isdigit() and int(name) < len(holder):
+        items = list(holder)
+        items[int(name)] = _with_value(items[int(name)], rest, value)
+        return type(holder)(items)
+    parts = dict(holder or {})
+    return {**parts, name: _with_value(parts.get(name), rest, value)}
 
 
 def key_text(key: Any) -> str:

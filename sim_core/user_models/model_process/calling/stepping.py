@@ -344,7 +344,7 @@ class Stepper:
                 )
         elif not self.collectors:
             values = self.report.flatten(own if isinstance(own, Mapping) else self.returned)
-            self.source = "step" if values else "attributes"
+            self.source = "step" if values or self.report.counters.at_end else "attributes"
             if not values and hasattr(type(self.model), "run_for"):
                 recorder = recorder_of(self.model)
                 if recorder:
@@ -368,7 +368,8 @@ class Stepper:
             values = collected[each.name]
             metrics.update(self.report.flatten({each.name: values} if names & taken else values))
             taken |= names
-        if self.reported or self.reporters or self._has_model_numbers():
+        has_reported = self.reported or self.source in ("metrics", "step")  # also an empty counter
+        if has_reported or self.reporters or self._has_model_numbers():
             return metrics
         if not taken - self.report.dropped and not metrics:
             with undisturbed(self.model):

@@ -298,7 +298,11 @@ def _shared_object(name: str) -> Any:
 
 
 def _is_importable(value: Any) -> bool:
-    found: Any = sys.modules.get(value.__module__)
+    module = str(value.__module__)
+    if module not in sys.modules and module.partition(".")[0] in sys.modules:
+        with suppress(ImportError):  # `numpy.recarray` names a module that NumPy loads on demand
+            importlib.import_module(module)
+    found: Any = sys.modules.get(module)
     for name in value.__qualname__.split("."):
         found = getattr(found, name, None)
     return found is value or value.__module__ == "builtins"

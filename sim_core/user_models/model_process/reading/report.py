@@ -391,7 +391,7 @@ def _if_missing(record: Any) -> Any:
     """Return the value of a key that a record lacks, without adding that key."""
     if not is_counter(record):
         return None
-    return record.default_factory() if isinstance(record, defaultdict) else 0
+    return getattr(record, "default_factory", int)()
 
 
 def summarise(values: Sequence[Any]) -> Values:
