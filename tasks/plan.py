@@ -16,6 +16,7 @@ from quorumlab.sim_core.model_interface.capabilities import Preparation, Sizing
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.point_maker import expect_whole_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.slices import settings_of_point
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
@@ -46,6 +47,7 @@ def plan_experiment(
     if known is not None:
         return known
     plan = first_plan(config, points)
+    expect_whole_runs(config, plan.points)
     for runs in plan.runs.by_point:
         _refuse_certain_timeout(runs.pattern)
     if config.named_figures:

@@ -24,7 +24,9 @@ and briefly tests the model (`sim_core.user_models`). `values.read_values` stops
    the sweep. Before validation, `offered_intervention` removes an intervention if only the model's
    file sets it.
 5. `points` combines the sweeps with the study's named points, which may have sweeps or designs of
-   their own. `labels` names the resulting points, and `design_points` makes the points of a design.
+   their own. `labels` names the resulting points, and `design_points` makes the rows of a design,
+   whose factors `factor_checks` has checked. `similar_points` composes each of these points, and
+   `studies` joins the points of several studies.
    `tables`, `calibration` and `search` add the settings for a table of values for uncertain inputs,
    a calibration or a search.
 6. `derived_values` keeps the interpolations that depend on values which are drawn later, and

@@ -27,6 +27,7 @@ from quorumlab.flows.config.calibration import with_observations
 from quorumlab.flows.config.callers_mlflow import with_callers_mlflow
 from quorumlab.flows.config.command_line import with_command
 from quorumlab.flows.config.derived_values import with_needed_interpolations
+from quorumlab.flows.config.factor_checks import Compose, expect_settable_later
 from quorumlab.flows.config.given import Given, Parts, Rows, as_typed
 from quorumlab.flows.config.hydra_config import (
     initialized,
@@ -34,6 +35,7 @@ from quorumlab.flows.config.hydra_config import (
     unresolved,
 )
 from quorumlab.flows.config.hydra_errors import explained
+from quorumlab.flows.config.labels import label_of
 from quorumlab.flows.config.offered_intervention import say_if_only_offered
 from quorumlab.flows.config.overrides import as_name, for_hydra, override_value, refuse_hostile
 from quorumlab.flows.config.points import (
@@ -44,7 +46,9 @@ from quorumlab.flows.config.points import (
     with_shared_points_once,
 )
 from quorumlab.flows.config.search import with_choices
-from quorumlab.flows.config.sweeps import expand, key_of
+from quorumlab.flows.config.similar_points import SimilarPoints
+from quorumlab.flows.config.studies import Study, joined
+from quorumlab.flows.config.sweeps import expand, is_choice, key_of
 from quorumlab.flows.config.tables import with_reading_of_scenarios, with_table_of_draws
 from quorumlab.flows.config.values import (
     checked_points,
@@ -60,9 +64,13 @@ from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.point_maker import drawn_ends
 from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.messages import expect_known, shortened
 from quorumlab.sim_core.user_models.variables import ENV_SET
+
+Expansion = tuple[list[str], list[list[str]]]
+"""The overrides that are common to all combinations of a sweep, and those of each combination."""
 
 
 class IsOptimisation(ConfigurationError):
@@ -105,40 +113,81 @@ def compose_experiment(
     ]
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
-        common += [word for word in given[0] if all(word in row for row in given)]
-        parts_of_sweeps = [part_names for _ in sweeps for part_names in parts or [()] * len(given)]
-        sweeps = [[*sweep, *row] for sweep in sweeps for row in given]
-        note_policies(itertools.chain(*sweeps, *(points or {}).values()))
+        first = [*sweeps[0], *given[0]]
+        by_study = _by_study(config_name, overrides, sweeps) or {"": (common, sweeps)}
+        note_policies(itertools.chain(*sweeps, *given, *(points or {}).values()))
         if preview is not None:
             with explained(overrides):
-                preview({**unresolved(config_name, sweeps[0]).values, **workspace})
+                preview({**unresolved(config_name, first).values, **workspace})
         added = checked_points({label: list(words) for label, words in (points or {}).items()})
-        base, study = _load_base(config_name, common, sweeps[0], added)
-        study |= added
-        config = experiment_config(base)
-        if config.optimise.factors:
-            raise IsOptimisation(
-                "optimise.factors: this setting is for an optimisation. Start it with `quorumlab "
-                "optimise`, which chooses the points"
-            )
-        scenarios = scenarios_of(config, config_name, common, sweeps, study, parts_of_sweeps)
-        _warn_of_replaced(overrides, study)
-        expanded = points_of(config, config_name, common, scenarios)
-        if config.design.kind != "none":
-            first = config.with_settings(scenarios[0].point.settings) if scenarios else config
-            config = with_reading_of_scenarios(config, first)
+        studies = {
+            name: _load_study(config_name, overrides, expansion, added, given, parts)
+            for name, expansion in by_study.items()
+        }
+        if len(studies) == 1:
+            ((config, expanded, example),) = studies.values()
+        else:
+            choices = [word for word in common if is_choice(word)]
+            with explained(choices):
+                defaults = unresolved(config_name, choices).values
+            config, expanded, example = joined(studies, defaults)
         all_points = expanded.points
         config = config.model_copy(update=workspace)
         config = with_table_of_draws(config, [point.settings for point in all_points] or [{}])
         config = with_observations(config, all_points)
         _warn_of_drawn(config, overrides)
         say_if_only_offered(config, all_points)
-        check_variables(config, all_points, unresolved(config_name, sweeps[0]).values)
+        check_variables(config, all_points, unresolved(config_name, first).values)
         config, all_points = with_needed_interpolations(config, all_points)
+        expect_settable_later(drawn_ends(config), _composer(config_name, example))
         expanded = with_shared_points_once(config, expanded._replace(points=all_points))
         config = _with_baseline(config, expanded)
-        flags = _flags(config_name, multirun=multirun and sweeps != [overrides])
+        flags = _flags(config_name, multirun=multirun and (sweeps != [overrides] or any(given)))
         return with_command(with_callers_mlflow(config, overrides), typed, flags), expanded.points
+
+
+def _by_study(
+    config_name: str, overrides: list[str], sweeps: list[list[str]]
+) -> dict[str, Expansion]:
+    """For a sweep over studies, return what `_expand_sweeps` gives for each. Otherwise, return `{}`."""
+    choices = dict.fromkeys(word for sweep in sweeps for word in sweep if key_of(word) == "study")
+    others = [word for word in overrides if key_of(word) != "study"]
+    return {
+        label_of(choice): _expand_sweeps(config_name, [*others, choice], multirun=True)
+        for choice in (choices if len(choices) > 1 else ())
+    }
+
+
+def _load_study(
+    config_name: str,
+    overrides: Sequence[str],
+    expansion: Expansion,
+    added: Mapping[str, list[str]],
+    given: Rows,
+    parts: Parts,
+) -> Study:
+    """Compose one study and its points. See `compose_experiment` for the arguments."""
+    common, sweeps = expansion
+    common = [*common, *(word for word in given[0] if all(word in row for row in given))]
+    parts_of_sweeps = [part_names for _ in sweeps for part_names in parts or [()] * len(given)]
+    sweeps = [[*sweep, *row] for sweep in sweeps for row in given]
+    note_policies(itertools.chain(*sweeps))
+    base, study = _load_base(config_name, common, sweeps[0], added)
+    study |= added
+    config = experiment_config(base)
+    if config.optimise.factors:
+        raise IsOptimisation(
+            "optimise.factors: this setting is for an optimisation. Start it with `quorumlab "
+            "optimise`, which chooses the points"
+        )
+    similar = SimilarPoints(config_name, common)
+    scenarios = scenarios_of(config, similar, common, sweeps, study, parts_of_sweeps)
+    _warn_of_replaced(overrides, study)
+    expanded = points_of(config, similar, common, scenarios)
+    if config.design.kind != "none":
+        first = config.with_settings(scenarios[0].point.settings) if scenarios else config
+        config = with_reading_of_scenarios(config, first)
+    return Study(config, expanded, scenarios[0].overrides if scenarios else common)
 
 
 def compose_study(
@@ -233,7 +282,11 @@ def compose_optimisation(
         config = with_command(with_table_of_draws(config, [{}]), typed, _flags(config_name))
         say_if_only_offered(config)
         check_variables(config, [], unresolved(config_name, overrides).values)
-        return with_choices(config, lambda more: load_values(config_name, [*overrides, *more])[0])
+        return with_choices(config, _composer(config_name, overrides))
+
+
+def _composer(config_name: str, overrides: Sequence[str]) -> Compose:
+    return lambda more: load_values(config_name, [*overrides, *more])[0]
 
 
 def job_values(
@@ -248,6 +301,10 @@ def job_values(
     """
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
+        if _by_study(config_name, overrides, sweeps):
+            raise ConfigurationError(
+                "--cfg job shows one study at a time. To see the points of several, use --dry-run"
+            )
         has_no_program = "model=external" in common and "program" not in map(key_of, overrides)
         values, study = (
             read_values(config_name, common)
@@ -255,7 +312,8 @@ def job_values(
             else _load_base(config_name, common, sweeps[0], {})
         )
         if len(sweeps) > 1:
-            scenarios = scenarios_of(experiment_config(values), config_name, common, sweeps, study)
+            similar = SimilarPoints(config_name, common)
+            scenarios = scenarios_of(experiment_config(values), similar, common, sweeps, study)
             study = {
                 scenario.point.label: [word for word in scenario.overrides if word not in common]
                 for scenario in scenarios
@@ -276,9 +334,7 @@ def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) 
             warn_early(text)
 
 
-def _expand_sweeps(
-    config_name: str, overrides: list[str], *, multirun: bool
-) -> tuple[list[str], list[list[str]]]:
+def _expand_sweeps(config_name: str, overrides: list[str], *, multirun: bool) -> Expansion:
     """Return the overrides that are common to all combinations, and those of each combination."""
     typed = expand(overrides)
     provide_plugins(typed[0])

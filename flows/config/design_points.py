@@ -3,48 +3,99 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
-from quorumlab.flows.config.derived_values import why_composed
-from quorumlab.flows.config.overrides import choices_of, override_value
-from quorumlab.flows.config.search_path import groups
+from quorumlab.flows.config.derived_values import texts_in, why_composed
+from quorumlab.flows.config.factor_checks import check_ends, given_in, is_group, refuse_unfit
+from quorumlab.flows.config.hydra_config import unresolved
+from quorumlab.flows.config.overrides import override_value
+from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.tables import scenarios_of
+from quorumlab.flows.config.values import load_values
 from quorumlab.flows.config.variables import decides_the_process
 from quorumlab.sim_core.analysis.designs import ends_of, listed_rows, make_design
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import NoDesign, OneAtATimeDesign, SampledDesign, TableDesign
 from quorumlab.sim_core.config.factors import Factor
+from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import planner_of
-from quorumlab.sim_core.runs.plan import STEPS_ARE_NO_FACTOR, Point
-from quorumlab.sim_core.runs.point_maker import KEEP, Compose, PointMaker, value_at
-from quorumlab.sim_core.schema import ModelSettings
-from quorumlab.sim_core.text.messages import shown
+from quorumlab.sim_core.runs.derived import following
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at
 
 MAX_LABEL = 40
 
 
 def design_points(
     config: ExperimentConfig,
-    compose: Compose,
-    base: ExperimentConfig | None = None,
-    unresolved: Mapping[str, Any] | None = None,
+    base: ExperimentConfig,
+    overrides: Sequence[str],
+    similar: SimilarPoints,
 ) -> list[Point]:
-    """Return the points of a configuration's design, each validated like any other point.
+    """Return the points of a configuration's design. Each is made like a point of a sweep.
 
     Args:
         config: The configuration that defines the design.
-        compose: Composes the configuration with additional overrides.
-        base: Each point stores the settings that differ from this configuration. By default,
-            `config`.
-        unresolved: The composed values with unresolved interpolations. They show whether
-            environment variables or resources depend on a factor.
+        base: Each point stores the settings that differ from this configuration.
+        overrides: The overrides from which `config` was composed.
+        similar: Composes the points of the experiment.
 
     Raises:
         ConfigurationError: a factor or one of its values is invalid. The message names the factor
             and the problem.
     """
+    factors, rows, labels, place = _rows_of(config)
+    planner_of(config).check_run_limit(len(rows))
+    refuse_unfit(factors, place)
+    written = unresolved(similar.config_name, overrides).values
+    settings = config.model_dump(mode="json")
+    # Hydra checks these keys itself. They may be variables, which the settings do not contain.
+    for_hydra = [
+        key
+        for key in factors
+        if not is_group(key) and (decides_the_process(key, written) or why_composed(settings, key))
+    ]
+
+    def compose(more: Sequence[str]) -> dict[str, Any]:
+        return load_values(similar.config_name, [*overrides, *more])[0]
+
+    checked = {key: factor for key, factor in factors.items() if key not in for_hydra}
+    check_ends(checked, rows, compose, place, may_add=True)
+    spellings: dict[str, Callable[[Any], str]] = dict.fromkeys(filter(is_group, factors), str)
+    spellings |= dict.fromkeys(for_hydra, override_value)
+    shared = _shared_sections(base, following(texts_in(written), factors))
+    base_values = base.model_dump(mode="json")
+    points = []
+    for label, row in zip(labels, rows, strict=True):
+        words = [f"{key}={spell(row[key])}" for key, spell in spellings.items() if key in row]
+        values = {key: value for key, value in row.items() if key not in spellings}
+        try:
+            composed = similar.config_of([*overrides, *words], values)
+        except ConfigurationError as error:
+            given = ", ".join(f"{key}={value}" for key, value in row.items())
+            raise ConfigurationError(f"point {label} ({given}): {error}") from error
+        composed = composed.model_copy(update=shared) if shared else composed
+        points.append(Point(label=label, settings=changed_settings(base_values, composed)))
+    return points
+
+
+def _shared_sections(base: ExperimentConfig, followers: Iterable[str]) -> dict[str, Any]:
+    """Return the base's sections for the whole experiment in which some value refers to a factor.
+
+    Such a value, as in `experiment.name=size${parameters.size}`, keeps the base's value. An outcome
+    must not, because it would then be wrong for all other points. It is refused, as in a sweep.
+    """
+    sections = {key.partition(".")[0] for key in followers} - {OUTCOMES}
+    of_experiment = type(base).model_fields.keys() - base.settings.model_fields.keys()
+    return {section: getattr(base, section) for section in sections & of_experiment}
+
+
+def _rows_of(
+    config: ExperimentConfig,
+) -> tuple[Mapping[str, Factor], list[dict[str, Any]], list[str], str]:
+    """Return a design's factors, the values and label of each row, and the setting for messages."""
     design = config.design
     place = "design.factors"
     labels = list[str]()
@@ -66,16 +117,7 @@ def design_points(
         factors = design.factors
         rows = listed_rows(design)
     labels = labels or _labels(list(factors), rows)
-    planner_of(config).check_run_limit(len(rows))
-    settings = config.model_dump(mode="json")
-    composed = [
-        key
-        for key in factors
-        if decides_the_process(key, unresolved or {})
-        or (not is_group(key) and why_composed(settings, key))
-    ]
-    maker = checked_maker(base or config, factors, rows, compose, place, composed)
-    return list(map(maker.point, labels, rows))
+    return factors, [given_in(factors, row) for row in rows], labels, place
 
 
 def _one_at_a_time(design: OneAtATimeDesign, base: Mapping[str, Any]) -> list[tuple[Any, ...]]:
@@ -105,67 +147,3 @@ def _labels(keys: Sequence[str], rows: Sequence[Sequence[Any]]) -> list[str]:
 def _label(key: str, value: Any) -> str:
     clean = re.sub(r"[^A-Za-z0-9_.-]+", "-", str(value)).rstrip("-")
     return clean if is_group(key) else f"{key.rpartition('.')[2].lstrip('_')}-{clean}"
-
-
-def checked_maker(
-    config: ExperimentConfig,
-    factors: Mapping[str, Factor],
-    rows: Sequence[Sequence[Any]],
-    compose: Compose,
-    place: str,
-    composed: Sequence[str] = (),
-) -> PointMaker:
-    """Return a `PointMaker` for the factors, after checking the factors on the given rows.
-
-    Args:
-        config: The configuration that the points modify.
-        factors: The factors, by dotted key.
-        rows: The rows to check, each with one value per factor.
-        compose: Composes the configuration with additional overrides.
-        place: The setting that defines the factors, for error messages.
-        composed: The factors whose values Hydra must compose, as it does for the options of a
-            config group.
-
-    Raises:
-        ConfigurationError: a factor or one of its values is invalid. The message names the factor
-            and the problem.
-    """
-    refuse_unfit(factors, place)
-
-    def override(key: str, value: Any) -> str:
-        return f"{key}={override_value(value) if key in composed else value}"
-
-    through_hydra = {*filter(is_group, factors), *composed}
-    maker = PointMaker(config, factors, through_hydra, compose, place, override)
-    maker.check(rows)
-    return maker
-
-
-def is_group(key: str) -> bool:
-    """Return whether a key names a Hydra config group, such as `executor`."""
-    return key.isidentifier() and key in groups()
-
-
-def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
-    """Check the factors, as far as that is possible without a configuration.
-
-    Raises:
-        ConfigurationError: a factor cannot affect results, or a factor is a config group and one of
-            its values is not an option of that group.
-    """
-    for key, factor in factors.items():
-        if key == "simulation.steps":
-            raise ConfigurationError(STEPS_ARE_NO_FACTOR, key=place)
-        top = key.split(".")[0]
-        if top in ExperimentConfig.model_fields and top not in ModelSettings.model_fields:
-            raise ConfigurationError(
-                f"{key} never changes a result, or is the same for the whole experiment", key=place
-            )
-        names = choices_of(key) if is_group(key) else []
-        invalid = [f for f in factor if f not in names] if isinstance(factor, list) else [factor]
-        if names and invalid:
-            raise ConfigurationError(
-                f"{key} is a group and takes a list of its choices, not {shown(invalid[0])}. "
-                f"Choose from {', '.join(names)}",
-                key=place,
-            )

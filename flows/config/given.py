@@ -57,12 +57,19 @@ def set_key(values: dict[str, Any], key: str, value: Any) -> None:
 
 def set_names(values: dict[str, Any], names: Sequence[str], value: Any) -> None:
     """Like `set_key`, for a key given as a sequence of names, which may contain dots."""
-    *sections, name = names
-    for section in sections:
-        if not isinstance(values.get(section), dict):
-            values[section] = {}
-        values = values[section]
-    values[name] = copied(value)
+    values.update(_with_value(values, names, copied(value)))
+
+
+def _with_value(section: Any, names: Sequence[str], value: Any) -> Any:
+    """Return a section with a value below it. A number selects an element of a list."""
+    if not names:
+        return value
+    name, *rest = names
+    if isinstance(section, list) and name.isdecimal() and int(name) < len(section):
+        index = int(name)
+        return [*section[:index], _with_value(section[index], rest, value), *section[index + 1 :]]
+    section = section if isinstance(section, dict) else {}
+    return section | {name: _with_value(section.get(name), rest, value)}
 
 
 def as_typed(rows: Rows, parts: Parts = ()) -> list[str]:

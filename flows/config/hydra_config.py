@@ -26,6 +26,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import lru_cache, partial
+from itertools import accumulate
 from pathlib import Path
 from typing import Any
 
@@ -222,8 +223,16 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
     for word in foreign:
         set_names(values, names_in(word), _value_of(word))
     for given_value in given:
-        set_key(values, given_value.key, given_value.value if given_value.is_inert else None)
+        if not _is_below_interpolation(values, given_value.key):
+            set_key(values, given_value.key, given_value.value if given_value.is_inert else None)
     return Composition(values, composition.hydra, composition.files)
+
+
+def _is_below_interpolation(values: Values, key: str) -> bool:
+    """Return whether a key lies in a section such as `rates: ${usual}`, which must be resolved first."""
+    sections = accumulate(key.split(".")[:-1], "{}.{}".format)
+    parts = (value_at(values, section) for section in sections)
+    return any(isinstance(part, str) and "${" in part for part in parts)
 
 
 def _is_plain(override: str) -> bool:

@@ -26,12 +26,11 @@ from typing import Any, NamedTuple
 
 from quorumlab.flows.config.design_points import design_points
 from quorumlab.flows.config.given import Parts
-from quorumlab.flows.config.hydra_config import unresolved
 from quorumlab.flows.config.labels import label_of, shortened_paths
 from quorumlab.flows.config.overrides import for_hydra
 from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.sweeps import expand, key_of
-from quorumlab.flows.config.values import in_point, load_values
+from quorumlab.flows.config.values import in_point
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import DesignConfig
 from quorumlab.sim_core.errors import ConfigurationError
@@ -68,7 +67,7 @@ class StudyPoints(NamedTuple):
 
 def scenarios_of(
     config: ExperimentConfig,
-    config_name: str,
+    similar: SimilarPoints,
     common: Sequence[str],
     sweeps: Sequence[Sequence[str]],
     study: Mapping[str, list[str]],
@@ -78,7 +77,7 @@ def scenarios_of(
 
     Args:
         config: The base configuration.
-        config_name: The name of the primary file in `conf/`.
+        similar: Composes the points of the experiment.
         common: The overrides that all combinations of the sweep share.
         sweeps: The complete overrides of each combination of the sweep.
         study: The overrides of each named point, by label.
@@ -95,7 +94,6 @@ def scenarios_of(
     short = shortened_paths(swept.union(*(variant.swept for variant in variants)))
     base = config.model_dump(mode="json")
     change_section = PointNames.of(load_model(config.model)).change_section
-    similar = SimilarPoints(config_name, common)
     candidates: list[
         tuple[str, dict[str, Any], tuple[str, ...], _Variant, list[str], DesignConfig]
     ] = []
@@ -163,13 +161,16 @@ def first_settings(study: Mapping[str, list[str]]) -> list[str]:
 
 
 def points_of(
-    config: ExperimentConfig, config_name: str, common: list[str], scenarios: Sequence[Scenario]
+    config: ExperimentConfig,
+    similar: SimilarPoints,
+    common: list[str],
+    scenarios: Sequence[Scenario],
 ) -> StudyPoints:
     """Return the points of the scenarios. A scenario with a design gives a point per design row.
 
     Args:
         config: The base configuration.
-        config_name: The name of the primary file in `conf/`.
+        similar: Composes the points of the experiment.
         common: The overrides that all scenarios share.
         scenarios: The result of `scenarios_of`.
 
@@ -178,9 +179,7 @@ def points_of(
     """
     if not scenarios:
         has_design = config.design.kind != "none"
-        return StudyPoints(
-            _design_rows(config, config, config_name, common) if has_design else [], {}
-        )
+        return StudyPoints(design_points(config, config, common, similar) if has_design else [], {})
     points: list[Point] = []
     aliases: dict[str, str] = {}
     for scenario in scenarios:
@@ -189,7 +188,7 @@ def points_of(
             points.append(scenario.point)
         else:
             with in_point(scenario.name if scenario.has_own_design else ""):
-                points += _design_rows_in_scenario(config, config_name, scenario, len(points))
+                points += _design_rows_in_scenario(config, similar, scenario, len(points))
             n_alike = 1 if scenario.has_own_design else len(scenarios)
             planner_of(config).check_run_limit(max(len(points), n_alike * (len(points) - first)))
         aliases.setdefault(scenario.name, points[first].label)
@@ -198,17 +197,8 @@ def points_of(
     return StudyPoints(points, aliases)
 
 
-def _design_rows(
-    scenario: ExperimentConfig, base: ExperimentConfig, config_name: str, overrides: list[str]
-) -> list[Point]:
-    def compose(more: list[str]) -> dict[str, Any]:
-        return load_values(config_name, [*overrides, *more])[0]
-
-    return design_points(scenario, compose, base, unresolved(config_name, overrides).values)
-
-
 def _design_rows_in_scenario(
-    config: ExperimentConfig, config_name: str, scenario: Scenario, n_before: int
+    config: ExperimentConfig, similar: SimilarPoints, scenario: Scenario, n_before: int
 ) -> Iterator[Point]:
     design = scenario.design
     if design.kind in ("morris", "saltelli"):
@@ -224,7 +214,7 @@ def _design_rows_in_scenario(
     base = config.model_copy(update={"design": design})
     scenario_config = base.with_settings(scenario.point.settings)
     for n, row in enumerate(
-        _design_rows(scenario_config, base, config_name, scenario.overrides), n_before + 1
+        design_points(scenario_config, base, scenario.overrides, similar), n_before + 1
     ):
         names = [row.label, scenario.point.label]
         label = "_".join(reversed(names) if scenario.has_own_design else names)

@@ -7,12 +7,21 @@ import math
 from typing import Any
 
 from quorumlab.flows.config.derived_values import needed_interpolations, with_needed_interpolations
-from quorumlab.flows.config.design_points import checked_maker, is_group
+from quorumlab.flows.config.factor_checks import (
+    Compose,
+    check_ends,
+    choices_in,
+    ends_of,
+    expect_settable_later,
+    given_in,
+    is_group,
+    refuse_unfit,
+)
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.factors import Range
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.points import PLACE
-from quorumlab.sim_core.runs.point_maker import Compose
+from quorumlab.sim_core.runs.point_maker import drawn_ends
 
 MAX_COMBINATIONS = 200
 """Maximum number of combinations of config group options. Each combination is validated."""
@@ -37,11 +46,16 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
             "set experiment.replicates",
             key="experiment.until",
         )
-    rows = _combinations(factors)
-    maker = checked_maker(config, factors, rows, compose, PLACE)
+    rows = [given_in(factors, row) for row in _combinations(factors)]
+    refuse_unfit(factors, PLACE)
+    check_ends(factors, rows, compose, PLACE)
+    group_keys = list(filter(is_group, factors))
+    composed = [compose(choices_in(row, group_keys)) for row in rows]
     config, _ = with_needed_interpolations(config, [])
-    for row in rows:
-        needed = needed_interpolations(maker.composed(row), [*factors, *config.drawn_keys])
+    ends = {key: ends_of(factor) for key, factor in factors.items() if key not in group_keys}
+    expect_settable_later(ends | drawn_ends(config), compose)
+    for values in composed:
+        needed = needed_interpolations(values, [*factors, *config.drawn_keys])
         if needed.get("texts") != config.interpolations.get("texts"):
             raise ConfigurationError(
                 "the options of a config group differ in their interpolations of searched or "
@@ -50,9 +64,8 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
                 key=PLACE,
             )
     choices = {
-        group: {row[index]: maker.composed(row)[group] for row in rows}
-        for index, group in enumerate(factors)
-        if is_group(group)
+        group: {row[group]: values[group] for row, values in zip(rows, composed, strict=True)}
+        for group in group_keys
     }
     optimise = config.optimise.model_copy(update={"choices": choices})
     return config.with_settings({"optimise": optimise.model_dump(mode="json")})

@@ -1,23 +1,24 @@
-"""Compose the points of a large sweep quickly, by changing numbers in an already composed point.
+"""Make a point from its overrides and values. Sweeps, parts, designs and tables all do it here.
 
 Composing a point in full takes 2 ms: Hydra's values are copied, checked and completed by the model.
-But the points of a sweep mostly differ in a few numbers. Overrides that are equal apart from their
-numbers have the same *pattern*. `SimilarPoints` takes the last fully composed point of a pattern
-and replaces only its numbers. A design creates its points in the same way.
+But the points of an experiment mostly differ in a few numbers, or in the plain values of parameters.
+Points that are equal apart from such values have the same *pattern*. `SimilarPoints` takes the last
+fully composed point of a pattern, and replaces only those values (`with_given`).
 
-A number can have side effects. For example, AgentPy's `parameters.steps` also sets the length of a
-run. To detect such effects, the first `N_COMPARED` values of each key are composed in full, and
-compared with the quick result. If the two ever differ, all points of that pattern are composed in
-full.
+A value can have effects that this shortcut does not know. For example, a model may complete its
+settings differently above some size. To detect such effects, the first `N_COMPARED` values of each
+key are composed in full, and compared with the quick result. If the two ever differ, all points of
+that pattern are composed in full.
 
 In a grid of 100 x 100 numbers, 31 points are composed in full.
 """
 
 from __future__ import annotations
 
+import itertools
 import re
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
@@ -30,50 +31,67 @@ from quorumlab.flows.config.variables import OF_THE_PROCESS, decides_the_process
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import experiment_config
-from quorumlab.sim_core.runs.derived import with_values
+from quorumlab.sim_core.runs.point_maker import with_given
 from quorumlab.sim_core.schema import ModelSettings
 
 N_COMPARED = 16
 NUMBER = re.compile(r"\+*([\w.]+)=(-?(?:0|[1-9][0-9]*)(\.[0-9]+)?(e[-+]?[0-9]+)?)", re.ASCII)
 SECTIONS = {*OF_THE_PROCESS, *ExperimentConfig.model_fields.keys() - ModelSettings.model_fields}
 """The sections in which only Hydra can update a value that depends on a swept number."""
-Numbers = dict[str, int | float]
+Values = dict[str, Any]
+Words = tuple[str, ...]
 
 
 @dataclass
 class _Pattern:
-    """What is known about points that differ only in their numbers."""
+    """The last point of a pattern that was composed in full."""
 
-    values: dict[str, Any]
-    """The last point that was composed in full, before validation."""
+    values: Values
+    """Its values before validation."""
     config: ExperimentConfig
-    """The last point that was composed in full, after validation."""
     is_settable: bool
-    compared: defaultdict[str, set[int | float]] = field(default_factory=lambda: defaultdict(set))
 
-    def is_proven(self, numbers: Numbers) -> bool:
-        """Return whether the shortcut has been verified for these numbers.
-
-        For each key, either this value or at least `N_COMPARED` other values must have been
-        compared with a full composition.
-        """
-        return all(
-            value in self.compared[key] or len(self.compared[key]) >= N_COMPARED
-            for key, value in numbers.items()
-        )
-
-    def with_numbers(self, numbers: Numbers) -> ExperimentConfig | None:
-        """Return the point with these numbers, or None if that point is invalid.
+    def with_values(self, given: Values) -> ExperimentConfig | None:
+        """Return the point with these values, or None if that point is invalid.
 
         The caller then composes the invalid point in full, which raises the error that explains the
         problem.
         """
         try:
-            values = with_values(self.values, numbers)
+            values = with_given(self.values, given)
             changed = {key: part for key, part in values.items() if part is not self.values[key]}
             return self.config.with_settings(changed)
         except ConfigurationError:
             return None
+
+
+@dataclass
+class _Evidence:
+    """The comparisons of the shortcut with a full composition, for points with the same other overrides.
+
+    The rows of a table with empty cells have many patterns, which share their evidence.
+    """
+
+    has_differed: bool = False
+    compared: defaultdict[tuple[str, type], set[str]] = field(
+        default_factory=lambda: defaultdict(set)
+    )
+
+    def covers(self, given: Values) -> bool:
+        """Return whether each value, or `N_COMPARED` others of its key and type, has been compared."""
+        for key, value in given.items():
+            compared = self._compared_with(key, value)
+            if len(compared) < N_COMPARED and repr(value) not in compared:
+                return False
+        return True
+
+    def add(self, given: Values) -> None:
+        """Record the values of a point that was composed in full."""
+        for key, value in given.items():
+            self._compared_with(key, value).add(repr(value))
+
+    def _compared_with(self, key: str, value: Any) -> set[str]:
+        return self.compared[key, float if type(value) is int else type(value)]
 
 
 class SimilarPoints:
@@ -81,55 +99,75 @@ class SimilarPoints:
 
     def __init__(self, config_name: str, common: Sequence[str]) -> None:
         """`common` contains the overrides that all points share."""
-        self._config_name = config_name
+        self.config_name = config_name
         self._common = set(common)
-        self._patterns: dict[tuple[str, ...], _Pattern] = {}
+        self._patterns: dict[tuple[Words, Words], _Pattern] = {}
+        self._evidence: defaultdict[Words, _Evidence] = defaultdict(_Evidence)
 
-    def config_of(self, overrides: Sequence[str]) -> ExperimentConfig:
+    def config_of(
+        self, overrides: Sequence[str], row: Mapping[str, Any] | None = None
+    ) -> ExperimentConfig:
         """Return the configuration of a point.
+
+        Args:
+            overrides: The point's overrides.
+            row: Values by dotted key, such as those of a design's row. They act as further overrides.
 
         Raises:
             ConfigurationError: The point is invalid.
         """
-        words, numbers = self._split(overrides)
-        pattern = self._patterns.get(words)
-        quick = None
-        if pattern is not None and pattern.is_settable:
-            quick = pattern.with_numbers(numbers)
-            if quick is not None and pattern.is_proven(numbers):
-                return quick
-        values = load_values(self._config_name, overrides)[0]
+        row = row or {}
+        words, given = self._split(overrides, row)
+        pattern = self._patterns.get((words, tuple(given)))
+        evidence = self._evidence[words]
+        is_settable = pattern is not None and pattern.is_settable and not evidence.has_differed
+        quick = pattern.with_values(given) if pattern and is_settable else None
+        if quick is not None and evidence.covers(given):
+            return quick
+        overrides = [*overrides, *itertools.starmap(Given, row.items())]
+        values = load_values(self.config_name, overrides)[0]
         config = experiment_config(values)
         if pattern is None:
-            written = unresolved(self._config_name, overrides).values
-            needs_hydra = any(
+            written = unresolved(self.config_name, overrides).values
+            is_settable = not any(
                 why_composed(values, key) or decides_the_process(key, written, SECTIONS)
-                for key in numbers
+                for key in given
             )
-            pattern = _Pattern(values, config, is_settable=not needs_hydra)
-            self._patterns[words] = pattern
-        elif pattern.is_settable:
+        elif is_settable:
             # JSON distinguishes 1 from 1.0, as run keys do.
             is_same = quick is not None and quick.model_dump_json() == config.model_dump_json()
-            pattern.is_settable = is_same
-            pattern.values = values
-            pattern.config = config
-        for key, value in numbers.items():
-            pattern.compared[key].add(value)
+            evidence.has_differed = not is_same
+        self._patterns[words, tuple(given)] = _Pattern(values, config, is_settable)
+        if is_settable:
+            evidence.add(given)
         return config
 
-    def _split(self, overrides: Sequence[str]) -> tuple[tuple[str, ...], Numbers]:
-        """Split a point's overrides into their pattern and their numbers."""
+    def _split(self, overrides: Sequence[str], row: Mapping[str, Any]) -> tuple[Words, Values]:
+        """Return the overrides that the shortcut cannot set, and the values that it can."""
         words = []
-        numbers: Numbers = {}
+        given: Values = {}
         for word in overrides:
             key_and_number = None if word in self._common else _number_in(word)
             if key_and_number is None:
                 words.append(word)
             else:
-                words.append(key_and_number[0])
-                numbers[key_and_number[0]] = key_and_number[1]
-        return tuple(words), numbers
+                given[key_and_number[0]] = key_and_number[1]
+        for key, value in row.items():
+            if _is_plain(key, value):
+                given[key] = value
+            else:
+                words.append(Given(key, value))
+        return tuple(words), given
+
+
+def _is_plain(key: str, value: Any) -> bool:
+    """Return whether a value is a number, or a parameter that the model gets as it is.
+
+    Other strings name files or options, and a dictionary is merged with its default.
+    """
+    if type(value) in (int, float):
+        return True
+    return key.startswith("parameters.") and type(value) in (str, bool, list)
 
 
 @lru_cache(maxsize=4096, typed=True)

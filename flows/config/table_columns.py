@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.runs.derived import part_at
+from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 from quorumlab.sim_core.user_models.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
@@ -74,6 +74,26 @@ def _folded(name: str) -> str:
     return re.sub(r"[\s_-]+", "", name.lower())
 
 
+def new_keys(name: str, known: Mapping[str, Any]) -> list[str]:
+    """Return the key of a column that names a parameter without a value, or else nothing.
+
+    The name must be a full key, or lead into a parameter that is a dictionary or null. Any other
+    unknown name is more likely a mistake.
+
+    >>> new_keys("rates.birth", {"parameters.rates": None})
+    ['parameters.rates.birth']
+    """
+    if name.rpartition(".")[2].lower() in SEED_NAMES:
+        return []
+    if name.startswith("parameters."):
+        return [name]
+    argument = f"parameters.{name.partition('.')[0]}"
+    is_dictionary = known.get(argument, ABSENT) in (None, {}) or any(
+        key.startswith(f"{argument}.") for key in known
+    )
+    return [f"parameters.{name}"] if "." in name and is_dictionary else []
+
+
 def keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict[str, str]:
     """Return the key that each column sets.
 
@@ -84,6 +104,11 @@ def keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict[
     parameters = [key.removeprefix("parameters.") for key in known if key.startswith("parameters.")]
     for name in names:
         if not (candidates := matches(name, known)):
+            if new_keys(name, known):
+                raise ConfigurationError(
+                    f"also give this key a value: {new_keys(name, known)[0]}=VALUE",
+                    key=f"{place}, column {shown(name)}",
+                )
             if name.rpartition(".")[2].lower() in SEED_NAMES:
                 raise ConfigurationError(SET_PER_REPLICATE, key=f"{place}, column {shown(name)}")
             if name.startswith("intervention."):

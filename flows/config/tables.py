@@ -10,7 +10,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.flows.config.search_path import groups
-from quorumlab.flows.config.table_columns import keys_of, known_keys, matches, reading_of, values_of
+from quorumlab.flows.config.table_columns import (
+    keys_of,
+    known_keys,
+    matches,
+    new_keys,
+    reading_of,
+    values_of,
+)
 from quorumlab.flows.config.table_files import cells_of_setting
 from quorumlab.flows.config.table_totals import without_totals
 from quorumlab.sim_core.config import ExperimentConfig
@@ -211,6 +218,9 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
     cells = _scenario_cells(design, config)
     known = known_keys(config, [{}])
     known |= {group: "" for group in groups() if group in type(config).settings.model_fields}
+    # Like an override, a column may set a parameter that has no value yet.
+    unmatched = [name for name in cells.names if not matches(name, known)]
+    known |= {key: None for name in unmatched for key in new_keys(name, known)}
     cells = cells.without_remarks([n for n in cells.restored if _is_footnote(cells, n)])
     label = _label_column(cells, known, design.path)
     names = [

@@ -37,6 +37,7 @@ from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN
+from quorumlab.sim_core.runs.point_maker import cut_short
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -296,6 +297,9 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
         yield Doubt("unfinished", text, (name,))
     model = Provenance.of(stored_model(config["model"]))
     yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
+    if labels := cut_short(config, experiment.points):
+        text = "an earlier release gave too few steps to {subjects}, so those results are wrong"
+        yield Doubt("cut-short", text, tuple(labels), "Repeat the command that started it.")
     shared = shared_seed_doubt(config)
     details = (model.details_for(_settings_of(experiment, r.point), r.details) for r in rows)
     if shared and not any(each.get("uses_no_randomness") for each in details):

@@ -26,8 +26,8 @@ Each capability answers one question. Its main caller is in parentheses.
 - `Hashing`: how are the rows of a step hashed? (`ledger/verify.py`)
 - `OwnEntries`: which rows does a step store? (`runs/simulate.py`)
 
-Further capabilities have modules of their own: `provenance`, `recording`, `seeds`, `warm_ups` and
-`sim_core/project_versions.py`.
+Further capabilities have modules of their own: `lengths`, `provenance`, `recording`, `seeds`,
+`warm_ups` and `sim_core/project_versions.py`.
 """
 
 from __future__ import annotations

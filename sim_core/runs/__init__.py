@@ -9,7 +9,7 @@ ledger.
 The life of a run, with the module that does each part:
 
 1. `plan` turns the points into runs and computes their keys. `planned_runs` makes each run only
-   when it is needed. `point_maker`, `draws` and `derived` fill in the values of designs and
+   when it is needed. `point_maker`, `draws` and `derived` fill in the values of points and of
    uncertain inputs.
 2. The driver asks the ledger for a result or a checkpoint with that key (`ledger/choice.py`).
 3. A worker gets a batch of runs (`batch`), and simulates each as a series of *segments*

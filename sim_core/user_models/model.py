@@ -46,6 +46,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
     Sizing,
 )
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, digest_records
+from quorumlab.sim_core.model_interface.lengths import OwnLength
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
@@ -91,6 +92,7 @@ from quorumlab.sim_core.user_models.settings import (
     ExternalSettings,
     name_of,
 )
+from quorumlab.sim_core.user_models.stale_bindings import expect_own_binding, with_rebinding
 from quorumlab.sim_core.user_models.trials.intervention import (
     expect_fitting,
     expect_stepped,
@@ -127,6 +129,7 @@ class External(
     SeedCheck,
     Rehearsing,
     Hashing,
+    OwnLength,
     ExternalBranching,
     ExternalProvenance,
     ExternalVersions,
@@ -186,12 +189,21 @@ class External(
         expect_stepped(found, loaded_model_of(given))
         found = with_states(found, loaded_model_of(given), values)
         found = with_enums(found, loaded_model_of(given))
+        found = with_rebinding(found, version)
         return values | {
             **_findings(found, values),
             "code": version.code,
             "frozen": version.id,
             "extendable": _is_extendable(version, found),
         }
+
+    def own_steps(self, values: Mapping[str, Any]) -> float | None:
+        """Return the parameter `steps` of an AgentPy model that quorumlab steps."""
+        binding = values.get("binding")
+        if not binding or binding["kind"] != "agentpy" or binding["method"]:
+            return None
+        steps = values["parameters"].get("steps")
+        return steps if isinstance(steps, int | float) and steps else None
 
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
         """Give an older experiment a binding, today's seeding, and today's project if it has no version."""
@@ -283,6 +295,7 @@ class External(
         loaded = loaded_model_of(settings)
         described(loaded)
         settings = with_binding(settings, loaded)
+        expect_own_binding(settings)
         binding = binding_of(settings)
         signature = loaded.signature(settings)
         names = missing(loaded.call(settings), binding, signature)

@@ -206,12 +206,19 @@ def horizons_in_keys(version: Version, program: str) -> set[int]:
     """
     return {
         point["simulation"]["steps"]
+        for point in stored_points(version, program)
+        if point.get("extendable") is False and (point.get("binding") or {}).get("kind") == "steps"
+    }
+
+
+def stored_points(version: Version, program: str) -> list[dict[str, Any]]:
+    """Return the settings of all stored points with this code hash and this model."""
+    return [
+        point
         for each in _experiments_of(version)
         for point in (each.config | stored["settings"] for stored in each.points)
         if name_of(point["program"]) == program
-        and point.get("extendable") is False
-        and (point.get("binding") or {}).get("kind") == "steps"
-    }
+    ]
 
 
 def stored_trials(version: Version, program: str) -> list[dict[str, Any]]:

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.factors import bounded
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
 from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_of
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.runs.derived import with_derived
+from quorumlab.sim_core.runs.derived import INTERPOLATIONS, only_following, with_derived
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.point_maker import KEEP, PointMaker, value_at
+from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at, with_given
 from quorumlab.sim_core.text.messages import expect_known
 
 PLACE = "optimise.factors"
@@ -36,12 +36,11 @@ class Search:
         settings = config.optimise
         self.aim = aim_of(config, meanings)
         self.space = Space({key: bounded(f) for key, f in settings.factors.items()})
-        self._maker = PointMaker(config, settings.factors, settings.choices, self._chosen, PLACE)
-        self._point = partial(self._maker.point, drawn=config.drawn_keys)
+        self._base = config.model_dump(mode="json")
 
     def row_of(self, settings: Mapping[str, Any]) -> Row:
         """Return the values of the factors at a point; None for a missing key."""
-        values = {**self._maker.base, **settings}
+        values = {**self._base, **settings}
         return tuple(
             values[key]["kind"] if key in self.config.optimise.choices else value_at(values, key)
             for key in self.space.keys
@@ -116,9 +115,23 @@ class Search:
         except ConfigurationError:
             return False
 
-    def _chosen(self, choices: list[str]) -> dict[str, Any]:
-        """Return the configuration with choices of groups, as the command has composed them."""
-        known = self.config.optimise.choices
-        pairs = (choice.split("=", 1) for choice in choices)
-        chosen = {group: known[group][name] for group, name in pairs}
-        return with_derived(self._maker.base | chosen, chosen)
+    def _point(self, label: str, row: Sequence[Any]) -> Point:
+        """Return the point of a row.
+
+        Raises:
+            ConfigurationError: its values do not go together.
+        """
+        options = self.config.optimise.choices
+        cells = zip(self.config.optimise.factors, row, strict=True)
+        cells_by_key = {key: value for key, value in cells if value is not KEEP}
+        given = {key: value for key, value in cells_by_key.items() if key not in options}
+        # The command has composed the options of config groups.
+        chosen = {key: options[key][cells_by_key[key]] for key in options if key in cells_by_key}
+        values = with_given(with_derived(self._base | chosen, chosen), given)
+        kept = only_following(values.get(INTERPOLATIONS, {}), self.config.drawn_keys)
+        try:
+            config = validated(type(self.config), values | {INTERPOLATIONS: kept})
+        except ConfigurationError as error:
+            settings = ", ".join(f"{key}={value}" for key, value in cells_by_key.items())
+            raise ConfigurationError(f"point {label} ({settings}): {error}") from error
+        return Point(label=label, settings=changed_settings(self._base, config))

@@ -91,7 +91,8 @@ def detected(
     seed_names = [*filter(None, [seeds.first]), *seeds.further]
     way_out = _other_method(settings, description, method)
     parameters = recorded(settings, signature, kind, seed_names, way_out)
-    steps = _steps(settings, parameters, kind, method, has_steps=has_steps)
+    has_design = (experiment.get("design") or {}).get("kind", "none") != "none"
+    steps = _steps(settings, parameters, kind, method, has_steps=has_steps, has_design=has_design)
     is_chosen = trial or (description["form"] == "class" and not description["named_method"])
     guessed = {
         "kind": bool(is_chosen),
@@ -348,7 +349,13 @@ def _about_reading(trial: FirstLook) -> list[Doubt]:
 
 
 def _steps(
-    settings: ExternalSettings, parameters: Values, kind: Kind, method: str, *, has_steps: bool
+    settings: ExternalSettings,
+    parameters: Values,
+    kind: Kind,
+    method: str,
+    *,
+    has_steps: bool,
+    has_design: bool,
 ) -> Any:
     """Return the horizon of a run."""
     steps = settings.simulation.steps if has_steps else None
@@ -361,6 +368,8 @@ def _steps(
             )
         return 1
     own = parameters.get("steps") if kind == "agentpy" else None
+    if has_design and steps and isinstance(own, int | float) and 0 < own < steps:
+        return own  # up to 0.7.0, a design needed a horizon that fitted its longest point
     if own and steps and own != steps:
         raise ConfigurationError(
             f"parameters.steps={own}, but simulation.steps={steps}: set only one",
