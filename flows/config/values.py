@@ -8,6 +8,7 @@ model.
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -47,7 +48,7 @@ from quorumlab.sim_core.runs.derived import INTERPOLATIONS, Values, is_within, p
 from quorumlab.sim_core.runs.formulas import is_arithmetic
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.early_warnings import warn_early
-from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
+from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened, shown
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION, note_functions
 from quorumlab.sim_core.user_models.variables import ENV_SET
@@ -279,8 +280,21 @@ def checked_points(study: Any) -> dict[str, list[str]]:
     for label, settings in study.items():
         with in_point(str(label)):
             Point(label=str(label))
+            _expect_unsplit(settings)
             refuse_hostile(settings)
     return {str(label): settings for label, settings in study.items()}
+
+
+def _expect_unsplit(words: Sequence[Any]) -> None:
+    """Refuse a sweep that YAML has split at its commas, as it does in `[parameters.rate=1,2]`."""
+    for word, following in itertools.pairwise(words):
+        is_override = isinstance(following, str) and ("=" in following or following.startswith("~"))
+        if isinstance(word, str) and "=" in word and not is_override:
+            sweep = shortened(f"{word},{following}")
+            raise ConfigurationError(
+                f"{shown(following)}: expected a string KEY=VALUE. YAML splits a list at each comma, "
+                f'so put a sweep in quotes, as in "{sweep}"'
+            )
 
 
 @contextmanager

@@ -28,6 +28,11 @@ MISTAKES = (
     ),
     (r"^( *)\t+", r"\1  ", "is indented with a tab. Use spaces"),
     (r"^( *[\w.]+:)(?=[^\s:/])", r"\1 ", "lacks a space after its colon"),
+    (
+        r"\$\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\}",
+        "value",
+        'has a `${...}` that needs quotes, as in {back: "${parameters.out}"}',
+    ),
 )
 """What makes the parser fail, often in a later line and in words of its own: pattern, repair, advice."""
 
