@@ -1,0 +1,62 @@
+"""Some of the figures that `python -m tests.support.figure_oracle` tries by the hundred."""
+
+import pytest
+
+from tests.support.figure_oracle.by_hand import run_by_hand
+from tests.support.figure_oracle.descriptions import draw_descriptions
+from tests.support.figure_oracle.expected import expect
+from tests.support.figure_oracle.judging import judge
+from tests.support.figure_oracle.situations import situations_of
+from tests.support.figure_oracle.studies import draw_study
+from tests.support.figure_oracle.svg.reader import read_svg
+from tests.support.figure_oracle.trying import try_study
+
+FIGURES = {
+    7: (1, 3, 6, 7),
+    18: (4, 7),
+    28: (1, 2, 4),
+    46: (2,),
+    52: (4,),
+    57: (4, 5, 8),
+    58: (2, 3),
+    59: (8,),
+    390: (0,),
+}
+"""The numbers of the figures of each seed. Number 0 is the default figure."""
+
+
+def expectations(seed, numbers):
+    study = draw_study(seed)
+    cells = run_by_hand(study)
+    descriptions = draw_descriptions(study, cells)
+    return [expect(study, cells, descriptions[number]) for number in numbers if number > 0]
+
+
+@pytest.mark.parametrize("seed", FIGURES)
+def test_random_figures_show_what_a_plain_loop_computes(seed, tmp_path):
+    verdicts = try_study(seed, tmp_path, numbers=FIGURES[seed])
+    failed = [str(verdict) for verdict in verdicts if verdict.mismatches]
+    if failed:
+        command = f"python -m tests.support.figure_oracle 1 {seed} --keep FOLDER"
+        pytest.fail("\n".join([str(verdicts[0].study), *failed, command]), pytrace=False)
+
+
+def test_figures_include_each_kind_and_each_situation():
+    situations = [
+        situations_of(draw_study(seed), expected)
+        for seed, numbers in FIGURES.items()
+        for expected in expectations(seed, numbers)
+    ]
+    assert [name for name in situations[0] if not any(each[name] for each in situations)] == []
+
+
+def test_oracle_notices_two_swapped_headings_or_entries(tmp_path):
+    (verdict,) = try_study(18, tmp_path, numbers=[7], with_csv=False)
+    (expected,) = expectations(18, [7])
+    picture = read_svg(verdict.svg)
+    headings = sorted({panel.headings[0] for panel in picture.panels})
+    assert judge(picture, expected) == []
+    for first, second, *_ in (headings, picture.panels[0].legends[0].labels):
+        pieces = verdict.svg.split(f">{first}<")
+        swapped = f">{second}<".join(each.replace(f">{second}<", f">{first}<") for each in pieces)
+        assert judge(read_svg(swapped), expected), f"{first} and {second}"

@@ -1,0 +1,266 @@
+"""Draw descriptions of figures that a user could ask of a study."""
+
+import random
+from dataclasses import dataclass, field, replace
+
+from tests.support.figure_oracle.by_hand import factors_of
+from tests.support.figure_oracle.cells import on_lines_of, selected
+from tests.support.figure_oracle.models import (
+    CATEGORIES,
+    CLOCK,
+    FORMULAS_OF_SERIES,
+    NUMBERS,
+    SERIES,
+)
+from tests.support.figure_oracle.studies import SIZE_FORMULA
+
+FIGURES_PER_STUDY = 9
+THEORIES = ("5 + 3 * dose", "size / 4 + dose")
+THEORIES_OVER_STEPS = ("10 + 2 * step", "dose * step + 5")
+
+
+@dataclass(frozen=True)
+class Description:
+    """The fields of a figure. Without `y`, it is the default figure."""
+
+    x: str | None = None
+    y: tuple = ()
+    color: tuple = ()
+    facet: tuple = ()
+    where: dict = field(default_factory=dict)
+    relative_to: dict = field(default_factory=dict)
+    kind: str | None = None
+    log: str | None = None
+
+    @property
+    def is_over_time(self):
+        return self.x in ("step", CLOCK)
+
+    @property
+    def form(self):
+        """The kind, with `course` for a line over time and `scatter` for one over an outcome."""
+        if not self.y:
+            return "default"
+        if self.kind or self.y[0] in CATEGORIES:
+            return self.kind or "shares"
+        if self.is_over_time:
+            return "course"
+        return "scatter" if self.x in NUMBERS else "line"
+
+    def keywords(self):
+        """Return the arguments of `Results.plot`."""
+        given = {name: value for name, value in vars(self).items() if value}
+        return {
+            name: list(value) if isinstance(value, tuple) else value
+            for name, value in given.items()
+        }
+
+    def options(self):
+        """Return the options of `quorumlab plot`."""
+        options = []
+        for name, given in self.keywords().items():
+            if isinstance(given, dict):
+                values = [f"{factor}={_listed(value)}" for factor, value in given.items()]
+            else:
+                values = given if isinstance(given, list) else [given]
+            options += [f"--{name.replace('_', '-')}={value}" for value in values]
+        return options
+
+    def __str__(self):
+        return str(self.keywords() or "the default figure")
+
+
+def _listed(value):
+    return ",".join(map(str, value)) if isinstance(value, list) else value
+
+
+def draw_descriptions(study, cells):
+    rng = random.Random(f"figures {study.seed}")
+    forms = [_line, _line, _line, _heatmap, _box, _ecdf, _shares, _scatter]
+    if study.shape == "numbers":
+        forms += [_line, _shares, _shares]
+    else:
+        forms += [_course] * 9 + [_shares_over_time]
+    drawn = [Description()]
+    while len(drawn) < FIGURES_PER_STUDY:
+        where = _draw_where(rng, cells) if rng.random() < 0.25 else {}
+        description = rng.choice(forms)(_Choices(rng, study, selected(cells, where)))
+        if description is not None:
+            drawn.append(replace(description, where=where))
+    return drawn
+
+
+def _plain_factors(cells):
+    """Return the factors without a formula, whose values select points beyond doubt."""
+    return [
+        name
+        for name in factors_of(cells)
+        if all(cell.values[name] != SIZE_FORMULA for cell in cells)
+    ]
+
+
+def _levels(cells, name):
+    return list(dict.fromkeys(cell.values[name] for cell in cells))
+
+
+def _draw_where(rng, cells):
+    name = rng.choice([*_plain_factors(cells), "part"])
+    levels = _levels(cells, name)
+    if len(levels) == 1:
+        return {}
+    chosen = rng.sample(levels, rng.randint(1, len(levels) - 1))
+    return {name: chosen if len(chosen) > 1 else chosen[0]}
+
+
+class _Choices:
+    """Hands out each factor that varies among the cells at most once."""
+
+    def __init__(self, rng, study, cells):
+        self.rng = rng
+        self.study = study
+        self.cells = cells
+        self.free = [name for name in cells[0].values if len(_levels(cells, name)) > 1]
+        rng.shuffle(self.free)
+
+    def chance(self, probability):
+        return self.rng.random() < probability
+
+    def take(self, *counts):
+        count = self.rng.choice(counts)
+        taken = tuple(self.free[:count])
+        del self.free[:count]
+        return taken
+
+    def take_axis(self):
+        """Return a factor with a line, or None."""
+        able = [name for name in self.free if name != "part" and on_lines_of(self.cells, name)]
+        if not able:
+            return None
+        name = "dose" if "dose" in able and self.chance(0.5) else able[0]
+        self.free.remove(name)
+        return name
+
+    def number(self):
+        more = ["cost", "cases", "cost / size", "cost - gain", "cost / cases", "total"]
+        if self.study.shape == "numbers":
+            more.append("winner=red")
+        else:
+            more.append(f"max({SERIES[self.study.shape][0]})")
+        return self.rng.choice([*NUMBERS, *more])
+
+    def control(self, probability):
+        has_formula = any([SIZE_FORMULA] in grid.values() for grid in self.study.parts.values())
+        if has_formula or not self.chance(probability):
+            return {}
+        if "control" in self.study.parts and self.chance(0.8):
+            return {"dose": 0}
+        name = self.rng.choice(factors_of(self.cells))
+        return {name: self.rng.choice(_levels(self.cells, name))}
+
+    def log(self, y, axes=("y",)):
+        is_wide = "cases" in y or "burnt" in y
+        return self.rng.choice(axes) if self.chance(0.6 if is_wide else 0.1) else None
+
+    def curves(self, x, y, theories):
+        """Return lines of one or more measured entries, perhaps beside a theory."""
+        has_theory = bool(theories) and self.chance(0.25)
+        if has_theory:
+            y = (*y, self.rng.choice(theories))
+        facet = self.take(0, 0, 1, 2, 2)
+        if len(y) > 1 and len(facet) < 2 and self.chance(0.25):
+            facet = ("outcome", *facet)
+        is_numeric = x in ("dose", "size", "arrival_rate") and x in _plain_factors(self.cells)
+        return Description(
+            x=x,
+            y=y,
+            color=self.take(0, 1, 1, 1, 2),
+            facet=facet,
+            relative_to={} if has_theory else self.control(0.3),
+            log=self.log(y, ("y", "y", "x", "both") if is_numeric else ("y",)),
+        )
+
+
+def _line(choices):
+    x = choices.take_axis()
+    if choices.chance(0.3):
+        y = tuple(choices.rng.sample(["cost", "gain", "delay", "cost / size"], 2))
+    else:
+        y = (choices.number(),)
+    has_theory = y[0] in ("cost", "gain", "delay")
+    return x and choices.curves(x, y, THEORIES if has_theory else ())
+
+
+def _course(choices):
+    shape = choices.study.shape
+    names = SERIES[shape] * 2 + FORMULAS_OF_SERIES[shape]
+    y = tuple(dict.fromkeys(choices.rng.sample(names, choices.rng.choice([1, 1, 2]))))
+    if shape == "events" and choices.chance(0.85):
+        return choices.curves(CLOCK, y, ())
+    return choices.curves("step", y, THEORIES_OVER_STEPS)
+
+
+def _heatmap(choices):
+    x = choices.take_axis()
+    rows = choices.take_axis()
+    y = (choices.number(),)
+    return rows and Description(
+        x=x,
+        y=y,
+        color=(rows,),
+        facet=choices.take(0, 0, 1, 2),
+        relative_to=choices.control(0.2),
+        kind="heatmap",
+        log=choices.log(y),
+    )
+
+
+def _box(choices):
+    x = choices.take_axis()
+    y = (choices.number(),)
+    return x and Description(
+        x=x,
+        y=y,
+        color=choices.take(0, 1),
+        facet=choices.take(0, 0, 1, 2),
+        relative_to=choices.control(0.25),
+        kind="box",
+        log=choices.log(y),
+    )
+
+
+def _ecdf(choices):
+    y = (choices.number(),)
+    return Description(
+        y=y,
+        color=choices.take(0, 1, 1, 2),
+        facet=choices.take(0, 0, 1, 2),
+        relative_to=choices.control(0.25),
+        kind="ecdf",
+        log=choices.log(y, ("x",)),
+    )
+
+
+def _shares(choices):
+    x = choices.take_axis()
+    facet = choices.take(0, 0, 1, 2)
+    if choices.study.shape == "numbers" and choices.chance(0.8):
+        category = choices.rng.choice(["winner", *CATEGORIES])
+        results = [run[category] for cell in choices.cells for run in cell.runs if run]
+        has_string = any(isinstance(result, str) for result in results)
+        return Description(x=x, y=(category,), facet=facet) if x and has_string else None
+    return x and Description(x=x, y=("cost", "delay"), facet=facet, kind="shares")
+
+
+def _shares_over_time(choices):
+    shape = choices.study.shape
+    if shape == "tables":  # its series have different lengths, and so no common sum
+        return None
+    x = CLOCK if shape == "events" else "step"
+    return Description(x=x, y=SERIES[shape], facet=choices.take(0, 1, 2), kind="shares")
+
+
+def _scatter(choices):
+    x, y = choices.rng.sample(["cost", "gain", "cases", "delay"], 2)
+    return Description(
+        x=x, y=(y,), color=choices.take(0, 1), facet=choices.take(0, 0, 1), log=choices.log([y])
+    )

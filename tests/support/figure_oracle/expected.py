@@ -1,0 +1,229 @@
+"""The curves that a figure must have. Boxes, bars and a row of a heat map count as curves too."""
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+import pandas as pd
+
+from tests.support.figure_oracle import estimates
+from tests.support.figure_oracle.by_hand import factors_of
+from tests.support.figure_oracle.cells import Layout, control_of, grouped, lay_out
+from tests.support.figure_oracle.descriptions import Description
+from tests.support.figure_oracle.models import CATEGORIES
+from tests.support.figure_oracle.values import entry_of, is_binary, results_in, times_of, values_of
+
+NO_VALUES = "no run has a value"
+
+
+@dataclass(frozen=True, eq=False)
+class Curve:
+    panel: dict
+    """The value of each facet, which may be `outcome`."""
+    colour: dict
+    outcome: str
+    rows: pd.DataFrame
+    """`x`, `value` (NaN in a gap), `low`, `high`, `runs` and the columns of the kind, by rising x."""
+    is_theory: bool = False
+    is_neutral: bool = False
+    is_never_negative: bool = False
+    n_times: int = 0
+    """The length of the figure's grid of times."""
+
+    @property
+    def has_values(self):
+        return bool(self.rows["value"].notna().any())
+
+    def __str__(self):
+        return f"{self.outcome} {self.panel | self.colour}"
+
+
+@dataclass(frozen=True)
+class Expected:
+    description: Description
+    layout: Layout
+    curves: list
+    has_spread: bool = False
+    """Whether the curves are medians with the spread of the runs."""
+    needs_runs: bool = False
+    """Whether single runs must be drawn."""
+
+
+def expect(study, cells, description):
+    layout = lay_out(cells, description)
+    controls = {}
+    if description.relative_to:
+        controls = {cell: control_of(cell, cells, description.relative_to) for cell in layout.cells}
+    if None in controls.values():
+        layout = replace(layout, may_refuse="a point has no control", must_refuse=True)
+    if layout.must_refuse:
+        return Expected(description, layout, [])
+    has_spread = study.has_bands and description.form == "course" and not controls
+    curves = _Curves(study, description, layout, controls, has_spread).all()
+    if not any(curve.has_values for curve in curves if not curve.is_theory):
+        plain = controls and expect(study, cells, replace(description, relative_to={}))
+        is_control = plain and not plain.layout.may_refuse
+        layout = replace(layout, may_refuse="no control has a value" if is_control else NO_VALUES)
+    is_plain = description.form == "line" and len(description.y) == 1 and not controls
+    needs_runs = is_plain and len(factors_of(cells)) == 1 and len(study.seeds) > 1
+    return Expected(description, layout, curves, has_spread, needs_runs and len(curves) == 1)
+
+
+@dataclass(frozen=True)
+class _Curves:
+    study: object
+    description: Description
+    layout: Layout
+    controls: dict
+    has_spread: bool
+
+    def all(self):
+        entries = self.description.y
+        if entries[0] in CATEGORIES:
+            runs = [run for cell in self.layout.cells for run in cell.runs if run]
+            entries = sorted({entry_of(run[entries[0]]) for run in runs})
+        return [curve for entry in entries for curve in self._curves_of(entry)]
+
+    def _curves_of(self, entry):
+        facet, colour = self.layout.facet, self.layout.colour
+        own_panel = {"outcome": entry} if "outcome" in self.description.facet else {}
+        is_category = self.description.y[0] in CATEGORIES
+        curves = [
+            Curve(
+                panel={name: cells[0].values[name] for name in facet} | own_panel,
+                colour={name: cells[0].values[name] for name in colour},
+                outcome=entry,
+                rows=self._rows(cells, entry),
+                is_theory=not is_category and not results_in(entry),
+                n_times=len(self._times(entry) or ()),
+                is_never_negative=is_category or self._is_never_negative(cells, entry),
+            )
+            for cells in grouped(self.layout.cells, facet + colour).values()
+        ]
+        return _drawn_once(curves) if curves[0].is_theory and colour else curves
+
+    def _rows(self, cells, entry):
+        form, x = self.description.form, self.description.x
+        if form == "ecdf":
+            return estimates.ecdf_of(self._pooled(cells, entry))
+        if form == "scatter":
+            return pd.concat([self._dot(cell, entry) for cell in cells], ignore_index=True)
+        if self.description.is_over_time:
+            rows = self._estimate(cells, entry).assign(x=self._times(entry))
+            return _without_unsampled_steps(rows)
+        marks = grouped(cells, [x])
+        rows = [
+            self._estimate(marks[key], entry).assign(
+                x=key[0], lacks_runs=self._lacks_runs(marks[key], entry)
+            )
+            for key in sorted(marks, key=lambda key: (isinstance(key[0], str), key))
+        ]
+        return pd.concat(rows, ignore_index=True)
+
+    def _estimate(self, points, entry):
+        if self.description.form == "box":
+            return estimates.box_of(self._pooled(points, entry))
+        if self.description.form == "shares":
+            return self._share(points, entry)
+        if self.has_spread and results_in(entry):
+            frames = [estimates.spread_of(self._values(cell, entry)) for cell in points]
+            return _average(points, frames)
+        return _average(points, [self._mean(cell, entry) for cell in points])
+
+    def _mean(self, cell, entry):
+        values = self._values(cell, entry)
+        if not self.controls:
+            mean = estimates.mean_of(values, is_binary=is_binary(entry))
+            return mean.assign(dots=list(values.T))
+        control = self.controls[cell]
+        control_values = self._values(control, entry)
+        ratio = estimates.ratio_of(values, control_values)
+        if control.parameters == cell.parameters:
+            ratio = ratio.assign(low=np.nan, high=np.nan, is_unbounded=False)
+        return ratio.assign(dots=list(_divided(values, control_values).T))
+
+    def _share(self, points, entry):
+        name = self.description.y[0]
+        if name in CATEGORIES:
+            counts = [_counts_for(cell, name, entry) for cell in points]
+            return _average(points, [estimates.mean_of(each, is_binary=True) for each in counts])
+        means = {
+            each: _average(points, [self._mean(cell, each) for cell in points])
+            for each in self.description.y
+        }
+        total = sum(mean["value"] for mean in means.values())
+        return means[entry].assign(value=means[entry]["value"] / total, low=np.nan, high=np.nan)
+
+    def _dot(self, cell, entry):
+        x = self._mean(cell, self.description.x)
+        dot = self._mean(cell, entry).assign(x=x["value"], x_low=x["low"], x_high=x["high"])
+        return dot.assign(
+            value=dot["value"].where(dot["x"].notna()),
+            point=[cell.values],
+            is_x_never_negative=self._is_never_negative([cell], self.description.x),
+        )
+
+    def _pooled(self, cells, entry):
+        """Return the runs of several points, or none if that would be another mix of points."""
+        samples = []
+        for cell in {str(cell.parameters): cell for cell in cells}.values():
+            values = self._values(cell, entry)
+            if self.controls:
+                values = _divided(values, self._values(self.controls[cell], entry))
+            samples.append(values[~np.isnan(values)])
+        return np.concatenate(samples) if all(map(len, samples)) else np.array([])
+
+    def _times(self, entry):
+        if not self.description.is_over_time:
+            return None
+        return times_of([*self.layout.cells, *self.controls.values()], entry, self.description)
+
+    def _values(self, cell, entry):
+        formula = self.study.outcomes.get(entry, entry)
+        return values_of(cell, formula, self.description.x, self._times(entry))
+
+    def _lacks_runs(self, points, entry):
+        if self.description.y[0] in CATEGORIES:
+            return any(None in cell.runs for cell in points)
+        controls = [self.controls[cell] for cell in points if self.controls]
+        return any(np.isnan(self._values(cell, entry)).any() for cell in points + controls)
+
+    def _is_never_negative(self, cells, entry):
+        controls = [self.controls[cell] for cell in cells if self.controls]
+        return not any((self._values(cell, entry) < 0).any() for cell in cells + controls)
+
+
+def _average(points, frames):
+    """A point may stand for two values of a factor, a number and a formula. Its runs count once."""
+    runs = {str(cell.parameters): frame["runs"] for cell, frame in zip(points, frames, strict=True)}
+    return estimates.average_of(frames).assign(runs=sum(runs.values()))
+
+
+def _without_unsampled_steps(rows):
+    """A line passes over a step without a mean, as it does between two collections."""
+    is_sampled = rows["value"].notna()
+    return rows[is_sampled].reset_index(drop=True) if is_sampled.any() else rows
+
+
+def _counts_for(cell, category, entry):
+    return [[float(entry_of(run[category]) == entry) if run else np.nan] for run in cell.runs]
+
+
+def _divided(values, control):
+    mean = pd.DataFrame(control).mean()
+    return values / mean.where(mean != 0).to_numpy()
+
+
+def _drawn_once(curves):
+    """Return one neutral curve for each panel, if a theory is the same for all colours."""
+    panels = {}
+    for curve in curves:
+        panels.setdefault(tuple(curve.panel.values()), []).append(curve)
+    once = []
+    for same_panel in panels.values():
+        rows = pd.concat([curve.rows for curve in same_panel])
+        at_x = rows.groupby("x")["value"]
+        if not np.allclose(at_x.min(), at_x.max()):
+            return curves
+        rows = rows.drop_duplicates("x").sort_values("x", ignore_index=True)
+        once.append(replace(same_panel[0], colour={}, rows=rows, is_neutral=True))
+    return once

@@ -1,0 +1,186 @@
+"""Compare a picture with the expected curves: each must be there, and nothing else may be."""
+
+import re
+from itertools import combinations, pairwise
+from typing import NamedTuple
+
+import numpy as np
+from scipy.optimize import linear_sum_assignment
+
+from tests.support.figure_oracle.naming import entries_of, looks_like, names_values
+from tests.support.figure_oracle.picture import spoken
+from tests.support.figure_oracle.wanted import BANDS_KEY, claims_intervals, wanted_marks
+
+SHOWN_COLUMNS = ("x", "value", "low", "high", "q1", "q3", "share", "run")
+
+
+class Mismatch(NamedTuple):
+    rule: str
+    detail: str
+
+
+def judge(picture, expected):
+    """Return the mismatches of a picture's panels."""
+    found = []
+    keys = list({str(curve.panel): curve.panel for curve in expected.curves}.values())
+    seen = []
+    for panel in picture.panels:
+        named = [key for key in keys if _heads(panel, key)]
+        if len(named) != 1:
+            if panel.marks:
+                found.append(Mismatch("wrong heading", f"{panel.headings} stands for {named}"))
+            continue
+        if named[0] in seen:
+            found.append(Mismatch("wrong heading", f"two panels stand for {named[0]}"))
+        seen.append(named[0])
+        curves = [curve for curve in expected.curves if curve.panel == named[0]]
+        found += _judge_entries(curves, panel, expected)
+        found += _judge_marks(curves, panel, expected)
+        found += _judge_crosses(curves, panel, expected)
+        found += _judge_words(curves, panel, expected)
+        found += _judge_stacks(panel, expected)
+    found += [
+        Mismatch("missing panel", str(curve))
+        for curve in expected.curves
+        if curve.has_values and curve.panel not in seen
+    ]
+    return list(dict.fromkeys(found))
+
+
+def _heads(panel, key):
+    """A figure without facets may still have a heading, which names its outcome."""
+    return not key or all(names_values(heading, key) for heading in panel.headings)
+
+
+def judge_reading(picture):
+    """Return the mismatches within a picture, whatever it is meant to show."""
+    found = [Mismatch(*flaw) for flaw in picture.flaws]
+    used = {
+        (legend, label)
+        for panel in picture.panels
+        for mark in panel.marks
+        for legend, labels in zip(panel.legends, mark.entries, strict=False)
+        for label in labels
+    }
+    found += [
+        Mismatch("entry without marks", label)
+        for panel in picture.panels
+        for legend in panel.legends
+        for label in legend.labels
+        if (legend, label) not in used
+    ]
+    drawn = {mark.kind for panel in picture.panels for mark in panel.marks}
+    for words, kinds in (("small dots", {"run"}), (BANDS_KEY, {"band", "range"})):
+        if any(words in panel.notes for panel in picture.panels) and not kinds & drawn:
+            found.append(Mismatch("wrong subtitle", f"it says {words!r}, but there are none"))
+    return list(dict.fromkeys(found))
+
+
+def _judge_entries(curves, panel, expected):
+    """The legends must tell the curves of a panel apart."""
+    if expected.description.form == "heatmap":
+        return
+    entries = {curve: entries_of(curve, panel.legends) for curve in curves if curve.has_values}
+    for curve, own in entries.items():
+        if any(len(labels) > 1 for labels in own):
+            yield Mismatch("wrong legend", f"{curve} has the entries {own}")
+    for curve, other in combinations(entries, 2):
+        if entries[curve] == entries[other]:
+            yield Mismatch("wrong legend", f"{panel.legends} do not tell {curve} from {other}")
+            break
+    has_lines = any(mark.kind == "line" for mark in panel.marks)
+    for mark in panel.marks:
+        is_alone = mark.kind == "dot" and (mark.x[0].label or not has_lines)
+        is_main = is_alone or mark.kind in ("line", "box", "bar")
+        if is_main and any(len(labels) > 1 for labels in mark.entries):
+            yield Mismatch("mark looks like several entries", str(mark))
+            break
+
+
+def _judge_marks(curves, panel, expected):
+    """Pair marks and wishes one to one, so that a mark cannot serve twice, nor be drawn twice."""
+    marks = [mark for mark in panel.marks if mark.kind != "cross"]
+    wishes = [(curve, wish) for curve in curves for wish in wanted_marks(curve, expected, panel)]
+    entries = {curve: entries_of(curve, panel.legends) for curve in curves}
+    scores = np.zeros((len(wishes), len(marks)))
+    for row, (curve, wish) in enumerate(wishes):
+        for column, mark in enumerate(marks):
+            if (
+                mark.kind in wish.kinds
+                and looks_like(mark, entries[curve])
+                and (mark.is_neutral or not curve.is_neutral)
+                and wish.fits(mark)
+            ):
+                scores[row, column] = 2 if wish.is_required else 1
+    assigned = zip(*linear_sum_assignment(scores, maximize=True), strict=True)
+    pairs = {row: column for row, column in assigned if scores[row, column]}
+    for row, (curve, wish) in enumerate(wishes):
+        if wish.is_required and row not in pairs:
+            yield Mismatch(f"missing {wish.kinds[0]}", f"{curve} {_told(wish.rows)}")
+    for column in sorted(set(range(len(marks))) - set(pairs.values())):
+        yield Mismatch(f"unexpected {marks[column].kind}", f"{panel.headings} {marks[column]}")
+
+
+def _told(rows):
+    columns = {
+        name: [row[name] if isinstance(row[name], str) else f"{row[name]:.5g}" for row in rows[:8]]
+        for name in SHOWN_COLUMNS
+        if name in rows[0]
+    }
+    return f"({len(rows)}): " + ", ".join(f"{n} ({', '.join(v)})" for n, v in columns.items())
+
+
+def _judge_crosses(curves, panel, expected):
+    """A cross says that values are missing. A gap needs one, and a mean of fewer runs may have one."""
+    description = expected.description
+    crosses = [mark for mark in panel.marks if mark.kind == "cross"]
+    rows = [(curve, row) for curve in curves for row in curve.rows.to_dict("records") if "x" in row]
+    gaps = [(curve, row["x"]) for curve, row in rows if np.isnan(row["value"])]
+    incomplete = [(curve, row["x"]) for curve, row in rows if row.get("lacks_runs")]
+
+    def is_at(cross, curve, x):
+        if description.form != "heatmap":
+            return cross.x[0].holds(x)
+        return cross.x[0].holds(x) and cross.y[0].holds(curve.colour[description.color[0]])
+
+    for cross in crosses:
+        if not any(is_at(cross, *gap) for gap in gaps + incomplete):
+            yield Mismatch("unexpected cross", f"{panel.headings} {cross}")
+    is_told = description.form == "box" and "without a value" in panel.notes
+    if description.form != "scatter" and not description.is_over_time and not is_told:
+        for curve, x in gaps:
+            if not any(is_at(cross, curve, x) for cross in crosses):
+                yield Mismatch("missing cross", f"{curve} at {x}")
+
+
+def _judge_words(curves, panel, expected):
+    description = expected.description
+    notes = panel.notes
+    if description.x and spoken(description.x) not in spoken(panel.x_title):
+        yield Mismatch("wrong title of an axis", f"{panel.x_title!r} for {description.x}")
+    if bool(expected.layout.n_left_out) != bool(re.search("left out|not drawn|not shown", notes)):
+        yield Mismatch(
+            "wrong note on left-out points", f"{expected.layout.n_left_out} are left out: {notes!r}"
+        )
+    is_measured = any(curve.has_values and not curve.is_theory for curve in curves)
+    if description.form == "course" and is_measured and expected.has_spread != ("median" in notes):
+        yield Mismatch("wrong subtitle", f"medians are {expected.has_spread}: {notes!r}")
+    is_unbounded = any(np.any(curve.rows.get("is_unbounded", False) == 1) for curve in curves)
+    has_note = re.search(r"from (0|zero)|near (0|zero)", notes)
+    if is_unbounded and claims_intervals(panel) and not has_note:
+        yield Mismatch("wrong subtitle", f"a control cannot be told from 0: {notes!r}")
+
+
+def _judge_stacks(panel, expected):
+    """The shares at one x must not hide each other."""
+    if expected.description.form != "shares":
+        return
+    stacks = {}
+    for place, mark in enumerate(panel.marks):
+        if mark.kind in ("bar", "band"):
+            for index, (x, low, top) in enumerate(zip(mark.x, mark.y, mark.top, strict=True)):
+                stacks.setdefault((repr(x), index), []).append((low, top, place))
+    for (x, _), stack in stacks.items():
+        if any(above[0].high < below[1].low for below, above in pairwise(sorted(stack))):
+            yield Mismatch("shares overlap", f"{panel.headings} at {x}")
+            return

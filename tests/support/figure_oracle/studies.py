@@ -1,0 +1,208 @@
+"""Draw a study: its parts, its seeds, the shape of its model, and what goes wrong in its runs."""
+
+import itertools
+import random
+from dataclasses import dataclass
+
+LEVELS = {
+    "dose": (0, 1, 2, 3, 4, 6),
+    "size": (10, 20, 40, 100),
+    "rule": ("fifo", "lifo", "fair"),
+    "arrival_rate": (0.25, 0.5, 2.5),
+    "layout": ("ring", "star", "tree", "mesh", "chain", "torus", "wheel", "ladder", "cube"),
+}
+"""No string occurs twice, nor names a part, so a string alone says which factor it belongs to."""
+SIZE_FORMULA = "dose * 10"
+"""The value of `size` in a part that derives it."""
+SHAPES = ("numbers", "numbers", "stepper", "tables", "events")
+MAX_POINTS = 18
+
+
+@dataclass(frozen=True)
+class Study:
+    seed: int
+    shape: str
+    """What the model is and returns; see `models`."""
+    parts: dict
+    """For each part, the values of the parameters that it sets."""
+    defaults: dict
+    seeds: tuple
+    failing: tuple
+    """Pairs of a point's settings and the seeds with which it raises an error."""
+    missing: tuple
+    """Likewise, for the runs without the result `delay`, and without `well` at one step."""
+    length: int
+    """The steps of the longest series, or the events of a log."""
+    n_winners: int
+    has_bands: bool
+    outcomes: dict
+
+    def overrides(self):
+        """Return the parts as `quorumlab.run` takes them."""
+        return {
+            part: [f"parameters.{name}={_written(values)}" for name, values in grid.items()]
+            for part, grid in self.parts.items()
+        }
+
+    def __str__(self):
+        return (
+            f"{self.shape} of length {self.length}, parts {self.parts}, defaults {self.defaults}, "
+            f"seeds {self.seeds}, failing {self.failing}, missing {self.missing}, "
+            f"bands {self.has_bands}, outcomes {self.outcomes}"
+        )
+
+
+def _written(values):
+    if values == [SIZE_FORMULA]:
+        return "${calc:${parameters.dose} * 10}"
+    return ",".join(map(str, values))
+
+
+def points_of(grid, defaults):
+    """Return all parameters of each point of a part. A derived value is still its formula."""
+    combinations = itertools.product(*grid.values())
+    return [defaults | dict(zip(grid, values, strict=True)) for values in combinations]
+
+
+def resolved(point):
+    """Return a point's parameters as the model gets them."""
+    return point | {"size": point["dose"] * 10} if point["size"] == SIZE_FORMULA else point
+
+
+def draw_study(seed):
+    rng = random.Random(f"study {seed}")
+    shape = rng.choice(SHAPES)
+    design = rng.choice(DESIGNS)
+    while True:
+        defaults = {name: rng.choice(levels[:3]) for name, levels in LEVELS.items()}
+        parts = design(rng, defaults)
+        points = _distinct_points(parts, defaults)
+        if 3 <= len(points) <= MAX_POINTS and _each_part_adds_a_point(parts, defaults):
+            break
+    n_seeds = rng.choice([1, 3, 3, 4, 5] if len(points) > 8 else [1, 2, 4, 6, 9])
+    seeds = tuple(rng.sample(range(100), n_seeds))
+    lengths = {"stepper": [6, 12, 12, 25], "tables": [9, 30, 700, 1500], "events": [5, 9, 120]}
+    outcomes = {"total": "cost + 1", "worst": "2 * cases"}
+    return Study(
+        seed=seed,
+        shape=shape,
+        parts=parts,
+        defaults=defaults,
+        seeds=seeds,
+        failing=_draw_troubles(rng, points, seeds) if rng.random() < 0.35 else (),
+        missing=_draw_troubles(rng, points, seeds),
+        length=rng.choice(lengths.get(shape, [1])),
+        n_winners=rng.choice([2, 3, 9, 11]),
+        has_bands=shape != "numbers" and rng.random() < 0.3,
+        outcomes=dict(list(outcomes.items())[: rng.choice([1, 1, 2])]),
+    )
+
+
+def _distinct_points(parts, defaults):
+    points = [resolved(point) for grid in parts.values() for point in points_of(grid, defaults)]
+    return list({tuple(point.values()): point for point in points}.values())
+
+
+def _each_part_adds_a_point(parts, defaults):
+    grids = list(parts.items())
+    counts = [len(_distinct_points(dict(grids[: n + 1]), defaults)) for n in range(len(grids))]
+    return len(set(counts)) == len(counts)
+
+
+def _draw_troubles(rng, points, seeds):
+    """Spare the first point, on which quorumlab tries the model before the runs."""
+    return tuple(
+        (point, seeds if rng.random() < 0.4 else tuple(rng.sample(seeds, 1)))
+        for point in rng.sample(points[1:], rng.choice([1, 2]))
+    )
+
+
+def _some(rng, name, count):
+    levels = LEVELS[name]
+    return sorted(rng.sample(levels, min(count, len(levels))), key=levels.index)
+
+
+def _others(rng, count):
+    return rng.sample(["size", "rule", "arrival_rate", "layout"], count)
+
+
+def _grid(rng, defaults):
+    others = _others(rng, rng.choice([0, 1, 1, 2, 2, 3]))
+    grid = {"dose": _some(rng, "dose", rng.randint(2, 5))}
+    return {"grid": grid | {name: _some(rng, name, rng.choice([2, 2, 3])) for name in others}}
+
+
+def _one_factor(rng, defaults):
+    name = rng.choice(["dose", "dose", "size", "rule"])
+    return {"grid": {name: _some(rng, name, rng.randint(3, 5))}}
+
+
+def _many_values(rng, defaults):
+    layouts = _some(rng, "layout", rng.choice([8, 9]))
+    return {"grid": {"dose": _some(rng, "dose", 2), "layout": layouts}}
+
+
+def _grid_and_control(rng, defaults):
+    """The control has the defaults, which the grid may or may not include."""
+    grid = _grid(rng, defaults)["grid"]
+    grid["dose"] = sorted(rng.sample(LEVELS["dose"][1:], rng.choice([2, 3])))
+    control = {"dose": [0]}
+    if len(grid) > 1 and rng.random() < 0.3:
+        name = rng.choice(list(grid)[1:])
+        control[name] = grid[name]
+    return {"grid": grid, "control": control}
+
+
+def _grid_with_a_gap(rng, defaults):
+    """Two factors lack a combination, as in two facets with an empty panel."""
+    first, second, *third = _others(rng, rng.choice([2, 2, 3]))
+    common = {"dose": _some(rng, "dose", rng.choice([2, 3]))}
+    common |= {name: _some(rng, name, 2) for name in third}
+    rows = rng.sample(LEVELS[first], 2)
+    columns = _some(rng, second, rng.choice([2, 3]))
+    fewer = rng.sample(columns, len(columns) - 1)
+    return {
+        "wide": common | {first: rows[:1], second: columns},
+        "narrow": common | {first: rows[1:], second: fewer},
+    }
+
+
+def _overlapping_grids(rng, defaults):
+    names = ["dose", *_others(rng, rng.choice([1, 1, 2]))]
+    return {
+        part: {name: _some(rng, name, rng.randint(1 + (name == "dose"), 3)) for name in names}
+        for part in ["early", "late", "spare"][: rng.choice([2, 2, 3])]
+    }
+
+
+def _sweeps_around_a_base(rng, defaults):
+    names = ["dose", *_others(rng, rng.choice([1, 2]))]
+    return {
+        part: {name: list(dict.fromkeys([defaults[name], *_some(rng, name, 3)]))}
+        for part, name in zip(["first", "second", "third"], names, strict=False)
+    }
+
+
+def _grid_and_formula(rng, defaults):
+    """The derived size meets the grid's sizes at the doses 1, 2 and 4."""
+    doses = sorted(rng.sample([1, 2, 3, 4], rng.choice([2, 3])))
+    parts = [
+        ("fixed", {"dose": doses, "size": sorted(rng.sample([10, 20, 40], 2))}),
+        ("scaled", {"dose": rng.choice([doses, [*doses, 6]]), "size": [SIZE_FORMULA]}),
+    ]
+    return dict(rng.sample(parts, 2))
+
+
+DESIGNS = (
+    _grid,
+    _grid,
+    _one_factor,
+    _many_values,
+    _grid_and_control,
+    _grid_and_control,
+    _grid_with_a_gap,
+    _grid_with_a_gap,
+    _overlapping_grids,
+    _sweeps_around_a_base,
+    _grid_and_formula,
+)
