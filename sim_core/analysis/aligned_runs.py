@@ -24,6 +24,7 @@ import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import reduce
+from itertools import groupby
 from typing import NamedTuple
 
 import numpy as np
@@ -33,6 +34,7 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE, StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.running_sums import Flags, final_values
+from quorumlab.sim_core.metrics.expressions import LENGTH
 
 Steps = np.typing.NDArray[np.intp]
 MOST_TIMES = 20_000
@@ -124,9 +126,16 @@ class AlignedRuns:
 
     def _read(self, labels: Collection[str]) -> Iterator[Batch]:
         groups = [runs for label, runs in self._points.items() if label in labels]
-        for part in runs_in_frames(self._steps_of, groups, self._names.intersection):
-            series = {name: values_of_runs(part, name, self._meanings) for name in part.columns}
-            yield Batch(part.records, series, part.lengths, part.ends)
+        parts = runs_in_frames(self._steps_of, groups, self._names.intersection)
+        for label, of_point in groupby(parts, lambda part: part.records[0].label):
+            unread = {run.run_id: run for run in self._points[label] if _has_stopped(run)}
+            for part in of_point:
+                series = {name: values_of_runs(part, name, self._meanings) for name in part.columns}
+                yield Batch(part.records, series, part.lengths, part.ends)
+                for run in part.records:
+                    unread.pop(run.run_id, None)
+            if unread and self.clock is None:
+                yield _without_steps([*unread.values()], self._names)
 
     def _survey(self, batch: Batch) -> None:
         n_rows = {name: _n_rows(values) for name, values in batch.series.items()}
@@ -208,6 +217,11 @@ class AlignedRuns:
         is_collected = np.isin(steps, own) | (steps > own.max(initial=-1))
         found[:, ~is_collected] = np.nan
         final, first = (each[:, np.newaxis] for each in final_values(values, batch.lengths))
+        # A model that collects rarely may have changed since, or have stopped before it collected.
+        results = np.array([[run.metrics.get(name)] for run in batch.records], dtype=float)
+        is_later = (_n_rows(values) < batch.lengths)[:, np.newaxis] & ~np.isnan(results)
+        final = np.where(is_later, results, final)
+        first = np.where(is_later, batch.lengths[:, np.newaxis], first)
         stands_in = is_collected & (first <= steps) & (steps < batch.ends[:, np.newaxis])
         stands_in &= ~np.isnan(final)
         if stands_in.any():
@@ -228,6 +242,17 @@ class AlignedRuns:
         is_early = grid < span.begin
         self.is_cut |= span.end_of_steps < span.last_event or not np.isnan(found[:, is_early]).all()
         found[:, is_early] = np.nan
+
+
+def _has_stopped(run: RunRecord) -> bool:
+    return bool(run.horizon > 1 and run.details.get(LENGTH, run.steps) < run.steps)
+
+
+def _without_steps(runs: Sequence[RunRecord], names: Iterable[str]) -> Batch:
+    """Return runs that stopped before their model collected anything. They have only their results."""
+    series = {name: np.full((len(runs), 1), np.nan) for name in names}
+    lengths, ends = np.array([(run.details[LENGTH], run.steps) for run in runs], dtype=float).T
+    return Batch(runs, series, lengths, ends)
 
 
 def before_gaps(steps: Values | Steps) -> Steps:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.categories import category_names
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import Values, are_events, scale_of, share_interval
 from quorumlab.sim_core.analysis.measurements import (
@@ -216,9 +217,15 @@ def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
     peaks = (record.courses[name].peak for record in records if name in record.courses)
     return (
         meaning.is_share
+        or _is_of_category(records, name)
         or not is_constant
         or (are_events(peaks) and not replicates_differ(records))
     )
+
+
+def _is_of_category(records: Sequence[RunRecord], name: str) -> bool:
+    """Return whether a name is the share of a string, such as `winner=red`. No run need have that string."""
+    return "=" in name and any(name.startswith(f"{each}=") for each in category_names(records))
 
 
 def point_intervals(

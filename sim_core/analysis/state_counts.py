@@ -40,7 +40,8 @@ if TYPE_CHECKING:  # comparing a table must not need its libraries
 STATES = "states"
 """Key of a run's details: the states of each variable of agents that it has counted."""
 COUNTERS = "counters"
-"""Key of a run's details: the `names` of each counter's metrics, its `steps`, and whether it is `at_end`."""
+"""Key of a run's details: the `names` of each counter's metrics, its `steps`, and whether it is `at_end`.
+One that `is_refuted` in any run holds no counts, and gets no zeros."""
 
 
 def _all_states(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
@@ -53,10 +54,13 @@ def _all_states(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
 
 def _all_counters(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
     found: dict[str, dict[str, None]] = {}
+    refuted = set()
     for run in runs:
         for counter, noted in run.details.get(COUNTERS, {}).items():
+            if noted.get("is_refuted"):
+                refuted.add(counter)
             found.setdefault(counter, {}).update(dict.fromkeys(noted["names"]))
-    return {counter: list(names) for counter, names in found.items()}
+    return {counter: list(names) for counter, names in found.items() if counter not in refuted}
 
 
 def count_names(runs: Sequence[RunRecord]) -> set[str]:
@@ -102,10 +106,11 @@ def with_all_states(runs: Sequence[RunRecord], unseen: Iterable[str] = ()) -> li
 
 def _with_counters(runs: list[RunRecord], every: Mapping[str, list[str]]) -> list[RunRecord]:
     columns = MetricColumns()
-    for place, run in enumerate(runs if every else ()):
-        own = run.details.get(COUNTERS)
-        if not own:
+    for place, run in enumerate(runs):
+        noted = run.details.get(COUNTERS)
+        if not noted:
             continue
+        own = {counter: each for counter, each in noted.items() if counter in every}
         at_end = (name for counter in own if own[counter]["at_end"] for name in every[counter])
         taken = (*RESOURCES, COST) if run.meanings.has_cost else RESOURCES
         zeros = under_own_names(dict.fromkeys(at_end, 0.0), taken)

@@ -56,7 +56,7 @@
       const alike = firsts.filter((other) => codeOf(colors[0], other) === codeOf(colors[0], cell));
       const named = colors.filter((k, place) => !place || nGroups([k], alike) > 1);
       const words = (k, factor = page.factors[k], code = codeOf(k, cell)) =>
-        (factor.is_string[code] ? "" : `${factor.name} `) + factor.levels[`t${k}`][code];
+        (factor.is_string[code] ? "" : `${factor.words} `) + factor.levels[`t${k}`][code];
       return named.map((k) => words(k)).join(", ");
     });
   }

@@ -30,7 +30,9 @@ from quorumlab.sim_core.findings.charts.view_parts import (
     CURVE,
     ENTRY,
     IS_COLOURED,
+    IS_MARK,
     IS_NEUTRAL,
+    IS_RUN,
     JOINED,
     LEGEND,
     MAX_LEVEL_LABELS,
@@ -58,7 +60,13 @@ MAX_EVENTS = 1_000
 """A line in steps needs each of its corners."""
 MAX_VALUES = 60_000
 MAX_BOX_WIDTH = 36
-FIELDS = {"value": "mean", "runs": "n", "missing": "lost", "single_runs": "runs", "outliers": "far"}
+FIELDS = {
+    "value": "mean",
+    "runs": "n",
+    "missing": "lost",
+    "single_runs": "runs",
+    "outliers": "runs",
+}
 """The field of each column of the table that has another name in the chart."""
 REST = ("#d4d7db", "#8c9196")
 DOTS = LEGEND | {"symbolSize": 70, "symbolStrokeWidth": 1, "symbolFillColor": GREY}
@@ -76,9 +84,11 @@ def draw(figure: Figure, source: Source) -> FigureChart:
         return FigureChart(Placement(tables[0]).chart(), tables)
     # Each outcome has its own range of shades, and each category its own values.
     own = ["fill"]
-    if any(len(table.entries) > 1 or not table.arrangement.colors for table in tables):
+    placements = [Placement(table) for table in tables]
+    has_own_key = any(len(table.entries) > 1 or not table.arrangement.colors for table in tables)
+    if has_own_key or any(placed.styles != placements[0].styles for placed in placements):
         own += ["color", "strokeDash", "shape"]
-    panels: list[Any] = [Placement(table).chart() for table in tables]
+    panels: list[Any] = [placed.chart() for placed in placements]
     n_columns = 1 if any(table.arrangement.panels for table in tables) else 2
     resolve = {"scale": dict.fromkeys(own, "independent")}
     return FigureChart(alt.concat(*panels, columns=n_columns, resolve=resolve), tables)
@@ -113,9 +123,12 @@ class Placement:
         whole: Spec = {"title": {"text": printable(table.title), "subtitle": subtitle}}
         if table.kind in LAYERS:
             layers = LAYERS[table.kind](self)
+            whole["transform"] = view_parts.ROW_PER_RUN if table.kind == "boxes" else []
         else:
             whole |= self._from_template()
             layers = whole.pop("layer")
+        if "has_own_dot" in self.data and self.data["has_own_dot"].any():
+            layers = [*layers, *self._lone_values()]
         n_cells = len(table.arrangement.layout.labels)
         if table.kind == "scatter" and n_cells > self.max_dots:
             subtitle.append(f"{self.max_dots:,} of the {n_cells:,} dots are drawn")
@@ -147,7 +160,49 @@ class Placement:
         data = pd.DataFrame(columns).infer_objects().join(numbers)
         if table.kind != "boxes":  # whiskers are values of runs
             data = self._with_intervals(data, table.y_axis, "low", "high")
-        return self._of_kind(data)
+        data = self._of_kind(data)
+        if table.kind == "courses":
+            data["has_own_dot"] = self._is_alone(data, "mean")
+            data["has_no_band"] = self._is_alone(data, "low")
+        elif table.kind == "curves" and self._template == "curves":
+            is_alone = self._is_alone(data, "mean")
+            needs_shapes = self._has_only_dashes and bool(is_alone.any())
+            data["has_own_dot"] = np.where(data["is_theory"], is_alone, needs_shapes)
+        if "has_own_dot" in data and data["has_own_dot"].any():
+            data["lone"] = data[ENTRY]
+        return data
+
+    @property
+    def _has_only_dashes(self) -> bool:
+        """Whether only the dashes of their lines tell the entries apart."""
+        return self.table.arrangement.color is not None and len(self.entries) > 1
+
+    def _is_alone(self, data: pd.DataFrame, field: str) -> pd.Series[bool]:
+        """Return whether each row has a value, while its neighbours on its curve have none."""
+        has_value = data[field].notna()
+        keys = [CURVE, *(f"c{k}" for k in self.table.arrangement.panels)]
+        of_curve = has_value.groupby([data[key] for key in keys], sort=False)
+        before, after = (of_curve.shift(n, fill_value=False) for n in (1, -1))
+        return has_value & ~(before | after)
+
+    def _lone_values(self) -> list[Spec]:
+        """Return the dots of values that no line reaches. Shapes stand in for the dashes of entries."""
+        table = self.table
+        x = _time(table) if table.kind == "courses" else self.x["x"]
+        dots: Spec = {"x": x, "y": number_encoding("mean", table.y_axis)}
+        transform = [{"filter": "datum.has_own_dot"}]
+        if self._has_only_dashes:
+            drawn = set(self.data[ENTRY][self.data["has_own_dot"] & self.data["mean"].notna()])
+            key = DOTS | {"values": [entry for entry in self.entries if entry in drawn]}
+            # With the same field or order as the dashes, the two keys would be merged.
+            scale = {"domain": self.entries[::-1], "range": shapes(len(self.entries))[::-1]}
+            dots["shape"] = self.by_entry([], key) | {"field": "lone", "scale": scale}
+        mark = {"type": "point", "filled": True, "size": 45, "opacity": 1}
+        dots["tooltip"] = [*self.tooltip, *value_tooltip("")]
+        return [
+            layer(mark, *transform, IS_COLOURED, color=self.styles["color"], **dots),
+            layer(mark, *transform, IS_NEUTRAL, color={"value": GREY}, **dots),
+        ]
 
     def _with_intervals(self, data: pd.DataFrame, axis: Axis, *ends: str) -> pd.DataFrame:
         if not self.table.shows_intervals:
@@ -208,7 +263,28 @@ class Placement:
 
     @cached_property
     def styles(self) -> Spec:
-        """`color`, `dash`, `shape` and `offset`. Several entries take whichever no factor has."""
+        """`color`, `dash`, `shape` and `offset`, whose keys list only what is drawn."""
+        styles = self._all_styles()
+        return styles | {name: self.with_key(styles[name]) for name in ("color", "dash", "shape")}
+
+    def with_key(self, encoding: Spec) -> Spec:
+        """Return an encoding whose key leaves out the values without marks. The others keep their styles."""
+        every = encoding.get("scale", {}).get("domain")
+        if not every or not encoding.get("legend"):
+            return encoding
+        data = self.data
+        field = encoding["field"]
+        rows = self.table.rows.iloc[data.index]
+        has_mark = rows["value"] > 0 if "top" in rows else rows["value"].notna()
+        is_coloured = field == ENTRY or ~rows["is_neutral"].to_numpy()
+        drawn = set(data[field][has_mark.to_numpy() & is_coloured].unique())
+        if not drawn or drawn >= set(every):
+            return encoding
+        values = [value for value in every if value in drawn]
+        return encoding | {"legend": encoding["legend"] | {"values": values}}
+
+    def _all_styles(self) -> Spec:
+        """Several entries take whichever styles no factor has."""
         found = self.table.arrangement
         styles: Spec = self.colours or NO_COLOUR
         if self.colours is None and len(found.colors) == 1:
@@ -317,6 +393,9 @@ def _courses(placed: Placement) -> list[Spec]:
             band = {"y": y | {"field": low}, "y2": {"field": high}, "color": colour}
             mark = line | {"type": "area", "opacity": opacity}
             layers.append(layer(mark, {"filter": "!datum.is_theory"}, **each, **band))
+            if placed.data["has_no_band"].any():
+                rule = {"type": "rule", "opacity": 0.4}
+                layers.append(layer(rule, {"filter": "datum.has_no_band"}, x=x, **band))
     curves = each | {"y": y, "strokeDash": placed.styles["dash"]}
     layers.append(layer(line | {"type": "line"}, IS_COLOURED, color=colour, **curves))
     if table.rows["is_neutral"].any():
@@ -328,7 +407,7 @@ def _stack(placed: Placement) -> Spec:
     y = {"field": "bottom", "type": "quantitative", "title": "share", "scale": {"domain": [0, 1]}}
     n_rest = sum(entry.is_rest for entry in placed.table.entries)  # these come last
     colours = [*palette(len(placed.entries) - n_rest), *REST[:n_rest]]
-    colour = placed.by_entry(colours, SQUARES)
+    colour = placed.with_key(placed.by_entry(colours, SQUARES))
     return {"y": y, "y2": {"field": "top"}, "color": colour}
 
 
@@ -359,10 +438,10 @@ def _boxes(placed: Placement) -> list[Spec]:
     median = {"type": "point", "filled": True, "size": 36, "opacity": 1}
     median |= {"fill": PAPER, "stroke": BLACK, "strokeWidth": 1}
     return [
-        layer(whisker, y=y | {"field": "low"}, y2={"field": "high"}, **own),
-        layer(box, y=y, y2={"field": "q3"}, tooltip=[*placed.tooltip, *numbers], **own),
-        layer(median, y=y | {"field": "median"}, **place),
-        layer({"type": "circle", "size": 16}, {"flatten": ["far"]}, y=y | {"field": "far"}, **own),
+        layer(whisker, IS_MARK, y=y | {"field": "low"}, y2={"field": "high"}, **own),
+        layer(box, IS_MARK, y=y, y2={"field": "q3"}, tooltip=[*placed.tooltip, *numbers], **own),
+        layer(median, IS_MARK, y=y | {"field": "median"}, **place),
+        layer({"type": "circle", "size": 16}, IS_RUN, y=y | {"field": "run"}, **own),
     ]
 
 

@@ -46,6 +46,11 @@ STEPS = ["#482475", "#453781", "#3e4989", "#365c8d", "#2e6d8e", "#287d8e", "#228
 GRADIENT = {"orient": "right", "gradientLength": 140, "tickCount": 4}
 LEGEND = {"orient": "right", "symbolLimit": 0, "symbolOpacity": 1}
 """Without our theme, as in Python, the symbols would be as pale as the bands."""
+TRUE_LABEL = (
+    "abs(toNumber(replace(replace(datum.label, regexp(',', 'g'), ''), '\u2212', '-')) - datum.value)"
+    " > 1e-9 * abs(datum.value) ? format(datum.value, ',.4~g') : datum.label"
+)
+"""If all values on an axis are equal, Vega rounds its only label to a whole number: 0.4 is labelled 0."""
 JOINED = "joined"
 """The field of a colour that stands for several factors."""
 ENTRY = "entry"
@@ -56,6 +61,12 @@ NO_COLOUR = {"color": {"value": BLUE}, "dash": {"value": DASHES[0]}, "offset": {
 BESIDE = {"padding": 0.7}
 """Keeps the dots of one value of `x` closer to each other than to those of the next."""
 ONE_SHAPE = {"value": "circle"}
+POSITIONS = {
+    "linear": "datum.mean",
+    "log": "log(datum.mean)",
+    "symlog": "(datum.mean < 0 ? -1 : 1) * log(1 + abs(datum.mean) / {!r})",
+}
+"""Vega's expression for the position of a mean on each scale."""
 
 
 def _up(field: str) -> Spec:
@@ -73,46 +84,56 @@ _CELL = {"x": "$across", "y": "$down"}
 _CURVE = {"field": CURVE, "type": "nominal"}
 _NEUTRAL = {"color": {"value": GREY}}
 IS_NEUTRAL = {"filter": "datum.is_neutral"}
-IS_COLOURED = {"filter": "!datum.is_neutral"}
-_MEASURED = {"filter": "!datum.is_theory"}
-_LOST = {"filter": "datum.lost > 0"}
+IS_COLOURED = {"filter": "!datum.is_neutral && !datum.k"}
+_MEASURED = {"filter": "!datum.is_theory && !datum.k"}
+_LOST = {"filter": "datum.lost > 0 && !datum.k"}
 _NEIGHBOURS = {"window": [{"op": op, "field": "low", "as": op} for op in ("lag", "lead")], "groupby": [CURVE]}  # fmt: skip
 _HAS_NO_BAND = {"filter": "!isValid(datum.lag) && !isValid(datum.lead)"}
 """A band needs two intervals side by side, so a single one is drawn as a line."""
-_RUNS = {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}  # fmt: skip
+IS_MARK = {"filter": "!datum.k"}
+IS_RUN = {"filter": "isValid(datum.run)"}
+ROW_PER_RUN = [
+    {"calculate": "sequence(max(1, length(datum.runs)))", "as": "places"},
+    {"flatten": ["runs", "places"], "as": ["run", "k"]},
+]
+"""Repeats a row for each of its single runs, so the other layers take only the first (`IS_MARK`).
+
+This must be a transform of the whole chart. If a layer in a panel flattens a list, Vega-Lite gives the
+axis a wrong range, or fails.
+"""
 _CROSS = {"type": "text", "text": "×", "color": VERMILLION, "fontSize": 16, "fontWeight": "bold"}
 _AT_FOOT = _CROSS | {"y": "height", "dy": -4, "color": INK}
-_ENDS = [{"op": op, "field": "mean", "as": op} for op in ("min", "max")]
-_ON_LIGHT = {"test": "$is_light", "value": "black"}
+_ENDS = [{"op": op, "field": "shade", "as": op} for op in ("min", "max")]
+_ON_LIGHT = {"test": "datum.shade > 0.45 * datum.min + 0.55 * datum.max", "value": "black"}
 _DOT = {"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}
 LOST_AT_FOOT = layer(_AT_FOOT, _LOST, x="$x", tooltip="$tooltip")
 TEMPLATES: dict[str, Spec] = {
     "curves": {
-        "transform": [],
+        "transform": ROW_PER_RUN,
         "layer": [
             layer({"type": "area", "opacity": 0.15}, _MEASURED, **_ALONG, y=_up("low"), y2={"field": "high"}, detail=_CURVE),
-            layer({"type": "rule", "opacity": 0.4}, _NEIGHBOURS, _HAS_NO_BAND, **_ALONG, y=_up("low"), y2={"field": "high"}),
-            layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "((datum.k + 2) % 5 - 2) * 2.5"}}, *_RUNS, **_ALONG, y=_up("run")),
+            layer({"type": "rule", "opacity": 0.4}, IS_MARK, _NEIGHBOURS, _HAS_NO_BAND, **_ALONG, y=_up("low"), y2={"field": "high"}),
+            layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "((datum.k + 2) % 5 - 2) * 2.5"}}, IS_RUN, **_ALONG, y=_up("run")),
             layer({"type": "line", "opacity": "$mean_opacity"}, IS_COLOURED, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_CURVE),
-            layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEASURED, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
+            layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEASURED, {"filter": "!datum.has_own_dot"}, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
             LOST_AT_FOOT,
         ],
     },
     # Strings have no order, so no line joins them.
     "dots": {
-        "transform": [],
+        "transform": ROW_PER_RUN,
         "layer": [
-            layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5) * 2.5 + 9"}}, *_RUNS, **_ALONG, y=_up("run")),
-            layer({"type": "rule"}, **_BESIDE, y=_up("low"), y2={"field": "high"}),
+            layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5) * 2.5 + 9"}}, IS_RUN, **_ALONG, y=_up("run")),
+            layer({"type": "rule"}, IS_MARK, **_BESIDE, y=_up("low"), y2={"field": "high"}),
             layer(_DOT, IS_COLOURED, **_BESIDE, y=_up("mean"), shape="$shape", tooltip="$tooltip"),
             LOST_AT_FOOT,
         ],
     },
     "map": {
-        "transform": [{"joinaggregate": _ENDS}],
+        "transform": [{"calculate": "$shade", "as": "shade"}, {"joinaggregate": _ENDS}],
         "layer": [
             layer({"type": "rect", "color": GRID}, _LOST, **_CELL, tooltip="$tooltip"),
-            layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "mean", "type": "quantitative", "title": "$key_title", "scale": "$shades", "legend": "$key"}),
+            layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "shade", "type": "quantitative", "title": "$key_title", "scale": {"scheme": "viridis"}, "legend": "$key"}),
             layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
             layer(_CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, _LOST, **_CELL, tooltip="$tooltip"),
         ],
@@ -174,7 +195,7 @@ def scale_of(axis: Axis) -> Spec:
 def ticks_of(axis: Axis) -> Spec:
     """Return the ticks of an axis or a key. Without the expression, Vega blanks some on a log scale."""
     if not axis.ticks:
-        return {}
+        return {"labelExpr": TRUE_LABEL}
     labels = "format(datum.value, ',~g')"
     return {"values": list(axis.ticks), "labelExpr": labels, "tickCount": 100}
 
@@ -187,25 +208,36 @@ def number_encoding(field: str, axis: Axis, padding: int = 12) -> Spec:
 
 
 def axis_parts(axis: Axis) -> Spec:
-    """Return the parts for the axis of the values, or for the shades of a heat map."""
+    """Return the parts for the axis of the values, or for the shades of a heat map.
+
+    The shades have a linear scale of the values' positions. Vega would draw the key of a `symlog` scale
+    from a few evenly spaced values, and so give the small values other colours than their cells have.
+    """
     encoding = number_encoding("mean", axis)
-    mean, least, most = (_position(f"datum.{name}", axis) for name in ("mean", "min", "max"))
+    key = ticks_of(axis)
+    if axis.ticks:
+        key |= _labelled([_position(x, axis) for x in axis.ticks], [f"{x:,g}" for x in axis.ticks])
     return {
         "axis": encoding["title"],
         "scale": encoding["scale"],
         "ticks": encoding["axis"],
-        "shades": scale_of(axis) | {"scheme": "viridis"},
-        "key": GRADIENT | ticks_of(axis),
+        "shade": f"isValid(datum.mean) ? {POSITIONS[axis.scale].format(axis.linear_up_to)} : null",
+        "key": GRADIENT | key,
         "key_title": None if axis.scale == "linear" else "log scale",
-        "is_light": f"{mean} > 0.45 * {least} + 0.55 * {most}",
     }
 
 
-def _position(value: str, axis: Axis) -> str:
-    """Return Vega's expression for the position of a value on a scale."""
+def _position(value: float, axis: Axis) -> float:
+    """Return the position of a tick on a logarithmic scale, as `POSITIONS` does for a mean."""
     if axis.scale == "symlog":
-        return f"({value} < 0 ? -1 : 1) * log(1 + abs({value}) / {axis.linear_up_to!r})"
-    return value if axis.scale == "linear" else f"log({value})"
+        return math.copysign(math.log(1 + abs(value) / axis.linear_up_to), value)
+    return math.log(value)
+
+
+def _labelled(ticks: Sequence[float], texts: Sequence[str]) -> Spec:
+    """Return the ticks of an axis or a key, each with its own label."""
+    words = f"{json.dumps(texts)}[indexof({json.dumps(ticks)}, datum.value)]"
+    return {"values": list(ticks), "labelExpr": words, "tickCount": 10 * len(ticks)}
 
 
 def named_colours(texts: Sequence[str], field: str, title: str | None) -> Spec:
@@ -231,6 +263,12 @@ def _colours(factor: Factor, k: int) -> Spec:
         axis = factor_axis(factor)
         colour = {"field": f"f{k}", "type": "quantitative", "title": axis.title}
         colour |= {"scale": scale_of(axis) | {"scheme": SHADES}, "legend": GRADIENT | ticks_of(axis)}  # fmt: skip
+        if (
+            axis.scale == "symlog"
+        ):  # its key would be wrong (see `axis_parts`), so the ranks get the shades
+            ranks = np.linspace(0, len(texts) - 1, 5).round().astype(int).tolist()
+            key = GRADIENT | _labelled(ranks, [texts[rank] for rank in ranks])
+            colour |= {"field": f"c{k}", "title": axis.name, "scale": {"scheme": SHADES}, "legend": key}  # fmt: skip
         return found | {"color": colour, "dash": NO_COLOUR["dash"]}
     return found
 
@@ -261,9 +299,7 @@ def factor_parts(
     if has_axis(factor):
         x = number_encoding(f"f{k}", axis or factor_axis(factor), padding=14)
         if is_grid or len(texts) <= MAX_IN_KEY:
-            ticks = list(factor.levels[::stride])
-            words = f"{json.dumps(texts[::stride])}[indexof({json.dumps(ticks)}, datum.value)]"
-            x["axis"] = {"values": ticks, "labelExpr": words, "tickCount": 10 * len(ticks)}
+            x["axis"] = _labelled(factor.levels[::stride], texts[::stride])
         x["axis"] |= {"grid": False, "labelOverlap": "greedy", "labelSeparation": 4, "labelFlush": False}  # fmt: skip
     down = {
         "scale": {"domain": texts, "reverse": factor.is_number},

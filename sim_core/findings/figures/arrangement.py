@@ -213,4 +213,6 @@ def _joined(factors: Sequence[Factor], codes: Codes) -> Factor:
 
 def _level_in_words(factor: Factor, code: int) -> str:
     level = factor.levels[code]
-    return level if isinstance(level, str) else f"{factor.name} {factor.text(level)}"
+    return (
+        level if isinstance(level, str) else f"{factor.name.replace('_', ' ')} {factor.text(level)}"
+    )

@@ -106,14 +106,14 @@ def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = Fal
 def _beyond_zero(smallest: float, end: float, most: int) -> tuple[float, ...]:
     if end <= 0:
         return ()
-    return _round_numbers(smallest, end, most) or tuple(dict.fromkeys((smallest, end)))
+    return _round_numbers(min(smallest, end / 4), end, most)
 
 
 def _round_numbers(low: float, high: float, most: int = MOST_TICKS) -> tuple[float, ...]:
     """Return powers of ten between two positive numbers, or finer ticks if these are too few.
 
     >>> _round_numbers(0.5, 700), _round_numbers(3, 40), _round_numbers(3, 4)
-    ((1.0, 10.0, 100.0), (5.0, 10.0, 20.0), ())
+    ((1.0, 10.0, 100.0), (5.0, 10.0, 20.0), (3.0, 3.5, 4.0))
     """
     powers = range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1)
     for digits in ((1,), (1, 2, 5), range(1, 10)):
@@ -121,7 +121,19 @@ def _round_numbers(low: float, high: float, most: int = MOST_TICKS) -> tuple[flo
         ticks = [number for number in numbers if low <= number <= high]
         if len(ticks) >= FEWEST_TICKS:
             return tuple(ticks[:: math.ceil(len(ticks) / most)])
-    return ()
+    return _even_steps(low, high)
+
+
+def _even_steps(low: float, high: float) -> tuple[float, ...]:
+    """Return the ticks of a range that is so narrow that its scale is almost linear."""
+    if math.isclose(low, high, rel_tol=1e-4):  # the labels have six digits
+        return (low,)
+    power = math.floor(math.log10(high - low))
+    for step in (digit * 10.0 ** (power - 1) for digit in (20, 10, 5, 2)):
+        places = range(math.ceil(low / step), math.floor(high / step) + 1)
+        if len(places) >= FEWEST_TICKS:
+            break
+    return tuple(float(f"{place * step:.12g}") for place in places)
 
 
 def has_axis(factor: Factor) -> bool:

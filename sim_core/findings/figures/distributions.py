@@ -1,6 +1,7 @@
 """Tables of how single runs are distributed: boxes and cumulative curves.
 
-Both pool the runs of a mark's points. With `relative_to`, each run is divided by its control's mean.
+Both pool the runs of a mark's points. As with a mean, a mark of a grid is left out if one of its points
+has no value, or it would differ from the others for that reason alone. With `relative_to`, each run is divided by its control's mean.
 """
 
 from __future__ import annotations
@@ -92,6 +93,8 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     cells = cells[subject.is_first_of_point]
     parts = []
     more: dict[str, None] = {}
+    marks = subject.arrangement.marks
+    with_values = set[str]()
     for place, entry in enumerate(subject.entries):
         runs = cells.merge(values_of(subject.source.finished, entry.name), on="label")
         if subject.controls is not None:
@@ -100,12 +103,20 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
             runs["value"] = divided(runs["value"].to_numpy(), divisors[runs["cell"]])
             if (divisors == 0).any():
                 more[ZERO_CONTROL] = None
-        parts.append(runs.assign(entry=place).dropna())
+        runs = runs.dropna()
+        with_values.update(runs["label"].unique())
+        if subject.arrangement.layout.is_grid:
+            is_lacking = ~cells["cell"].isin(runs["cell"])
+            runs = runs[~np.isin(marks[runs["cell"]], marks[cells["cell"][is_lacking]])]
+        parts.append(runs.assign(entry=place))
     runs = pd.concat(parts, ignore_index=True)
     if runs.empty:
-        raise UserError(f"no run of these points has a value of {subject.heading} to draw")
+        raise UserError(
+            f"nothing can be drawn, because a point or its control has no value of {subject.heading}. "
+            "Give its factors a role, or leave it out with `where`"
+        )
     words = [runs_per_point(np.array(runs.groupby(["cell", "entry"]).size()))]
-    n_lacking = cells["label"].nunique() - runs["label"].nunique()
+    n_lacking = cells["label"].nunique() - len(with_values)
     if n_lacking:
         words.append(f"points without a value: {n_lacking:,}")
     return runs, words, more

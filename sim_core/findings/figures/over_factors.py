@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -30,7 +29,12 @@ from quorumlab.sim_core.findings.figures.marks import (
     runs_per_point,
     theory_once,
 )
-from quorumlab.sim_core.findings.figures.point_means import CellMeans, cell_means, single_runs
+from quorumlab.sim_core.findings.figures.point_means import (
+    CellMeans,
+    axis_of,
+    cell_means,
+    single_runs,
+)
 from quorumlab.sim_core.findings.figures.table import FigureTable, Kind
 
 MAX_DOTS = 2_000
@@ -92,9 +96,7 @@ def display_of(subject: Subject) -> Display:
         dots = {str(label): own.tolist() for label, own in first.groupby("label")["value"]}
     is_log = "y" in subject.log or (is_plain and layout.is_grid and _is_crowded(value, runs))
     drawn = np.concatenate([*(each.numbers["value"] for each in means), *dots.values()])
-    axis = number_axis(subject.axis_name, drawn, is_log=is_log, is_share=subject.is_share)
-    if axis.least == 0 and (runs["value"] < 0).any():
-        axis = replace(axis, least=-np.inf)
+    axis = axis_of(subject, drawn, runs, is_log=is_log)
     shows_intervals = bool(len(widths)) and not (has_groups or on_intervals)
     on_runs = runs_per_point(sizes)
     if any(numbers["missing"].any() for numbers in of_runs) or np.isnan(value).any():
@@ -126,8 +128,11 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
     else:
         rows = _rows(subject, _of_marks(subject, display.means))
         on_marks = display.on_curves if kind == "curves" else "means"
+    axis = display.axis
     if is_pooled:
         on_marks = f"mean over {found.names(found.averaged)}"
+        is_log = axis.scale != "linear"
+        axis = number_axis(axis.name, rows["value"].to_numpy(), is_log=is_log)
     elif kind == "curves" and display.dots:
         rows["single_runs"] = [display.dots.get(subject.labels[cell], []) for cell in rows["cell"]]
     factor = found.layout.factors[found.x]
@@ -138,7 +143,7 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         rows,
         found,
         subject.entries,
-        display.axis,
+        axis,
         map_title(subject) if kind == "map" else subject.heading,
         subject.all_notes([on_marks, on_apart, display.on_runs], *on_ratios),
         factor_axis(factor, is_log="x" in subject.log) if has_axis(factor) else None,

@@ -12,9 +12,8 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import group_codes
-from quorumlab.sim_core.findings.figures.axes import number_axis
 from quorumlab.sim_core.findings.figures.marks import Subject, runs_per_point
-from quorumlab.sim_core.findings.figures.point_means import cell_means
+from quorumlab.sim_core.findings.figures.point_means import axis_of, cell_means, single_runs
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
 
 MAX_WITH_INTERVALS = 100
@@ -49,11 +48,11 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     if not is_drawn.all():
         words.append(f"points without a value: {rows['cell'][~is_drawn].nunique():,}")
     x_axis, y_axis = (
-        number_axis(
-            own.axis_name,
+        axis_of(
+            own,
             rows[name][is_drawn].to_numpy(),
+            pd.concat([single_runs(own, entry) for entry in own.measured]),
             is_log=axis in subject.log,
-            is_share=own.is_share,
         )
         for own, name, axis in ((of_x, "x", "x"), (subject, "value", "y"))
     )

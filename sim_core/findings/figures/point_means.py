@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -18,7 +19,7 @@ from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, drawable
+from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, Axis, drawable, number_axis
 from quorumlab.sim_core.findings.figures.marks import UNBOUNDED, ZERO_CONTROL, Subject, settings_of
 from quorumlab.sim_core.findings.figures.table import Entry
 from quorumlab.sim_core.findings.figures.values import evaluated, formula_of, values_of
@@ -68,6 +69,12 @@ def single_runs(subject: Subject, entry: Entry) -> pd.DataFrame:
     labels = set(subject.labels)
     runs = per_draw([run for run in subject.source.runs if run.label in labels])
     return values_of([run for run in runs if run.state == State.FINISHED], entry.name).dropna()
+
+
+def axis_of(subject: Subject, values: Values, runs: pd.DataFrame, *, is_log: bool) -> Axis:
+    """Return the axis of some values. Intervals are cut at 0 only if no single run is negative."""
+    axis = number_axis(subject.axis_name, values, is_log=is_log, is_share=subject.is_share)
+    return replace(axis, least=-np.inf) if axis.least == 0 and (runs["value"] < 0).any() else axis
 
 
 def _has_value(run: RunRecord, metric: str) -> bool:

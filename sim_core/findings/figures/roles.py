@@ -61,7 +61,7 @@ def arrangement_of(
         UserError: A factor or a value is unknown, or a factor cannot have its role.
     """
     labels = set(selected(settings, figure.where))
-    points = [point for point in points if point.label in labels]
+    chosen = [_in_parts(p, figure.where, settings) for p in points if p.label in labels]
     across = [figure.x] if x_is_factor and figure.x else []
     asked = [*across, *figure.color, *figure.facet]
     _expect_factors(asked, settings, figure)
@@ -69,7 +69,7 @@ def arrangement_of(
     if len(set(names)) < len(names):
         raise UserError("x, color and facet need different factors")
     keys = dict(zip(names, asked, strict=True))
-    layout, notes = _layout(points, keys, settings, figure.where, has_x=bool(across))
+    layout, notes = _layout(chosen, points, keys, settings, has_x=bool(across))
     places = {factor.name: axis for axis, factor in enumerate(layout.factors)}
     x = places[names[0]] if across else None
     if x is not None and len(layout.factors[x].levels) < 2 and len(labels) > 1:
@@ -117,29 +117,23 @@ def cells_of(points: Sequence[PointResult]) -> Layout:
 
 def _layout(
     points: Sequence[PointResult],
+    among: Sequence[PointResult],
     asked: Mapping[str, str],
     settings: Settings,
-    where: Where,
     *,
     has_x: bool,
 ) -> tuple[Layout, list[str]]:
     """Return the layout with the answer's factors and the `asked` settings, and notes on it.
 
-    `asked` has the key of each name. If `has_x`, the first one is on the horizontal axis.
+    `among` has all points of the study. `asked` has the key of each name. If `has_x`, the first one is on the horizontal axis.
     """
     names = list(asked)
-    of_answer = None if POINT in names else layout_of(points)  # it may repeat a point
+    of_answer = None if POINT in names else layout_of(points, among=among)  # may repeat a point
     base = of_answer or cells_of(points)
     cells = list(enumerate(base.parts))
     keys_of_part = [key for key in asked.values() if _is_part(key, settings[base.labels[0]])]
     if keys_of_part:  # a shared point is in each of its parts
-        of_part = {k: v for k, v in conditions_of(where).items() if _is_part(k, settings[base.labels[0]])}  # fmt: skip
-        cells = [
-            (place, (part,))
-            for place, parts in cells
-            for part in parts
-            if is_in_slice(dict.fromkeys(of_part, part), of_part)
-        ]
+        cells = [(place, (part,)) for place, parts in cells for part in parts]
     labels = [base.labels[place] for place, _ in cells]
     columns = {f.name: [f.values[place] for place, _ in cells] for f in base.factors}
     is_x_a_factor = of_answer is not None and {*names[:1]} <= columns.keys()
@@ -166,6 +160,15 @@ def _layout(
     factors = factors or [Factor(POINT, tuple(labels))]  # a single point has no factor
     parts = tuple(parts for _, parts in cells)
     return Layout(tuple(labels), tuple(factors), base.is_grid, False, parts=parts), notes
+
+
+def _in_parts(point: PointResult, where: Where, settings: Settings) -> PointResult:
+    """Return a point with only those of its parts that `where` selects."""
+    if len(point.parts) < 2:
+        return point
+    asked = {k: v for k, v in conditions_of(where).items() if _is_part(k, settings[point.label])}
+    parts = (part for part in point.parts if is_in_slice(dict.fromkeys(asked, part), asked))
+    return replace(point, parts=tuple(parts))
 
 
 def _is_part(key: str, settings: Mapping[str, Any]) -> bool:

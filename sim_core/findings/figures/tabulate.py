@@ -74,7 +74,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if not results:
         raise UserError(
             f"y: {some([entry.name for entry in entries])} is not a result of the runs, because it "
-            f"is computed from the settings alone. The results are {some(source.outcomes)}"
+            "is computed from the settings alone. Draw it beside a result, and without "
+            f"`facet: outcome`. The results are {some([*dict.fromkeys(source.outcomes)])}"
         )
     names = [entry.name for entry in entries] if figure.kind == "ecdf" else results
     runs = values.with_values(_with_x(source, across), names, source.ledger)
@@ -210,10 +211,12 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
             else None
         )
     tables = courses.tables(subjects)
-    if subjects[0].failed and any(table is None for table in tables):
+    finished = {run.label for run in source.finished}
+    failed = {*arrangement.layout.labels, *(controls.labels if controls else ())} - finished
+    if failed and any(table is None for table in tables):
         raise UserError(
-            f"no curve can be drawn, because each needs a point without a result: "
-            f"{some(sorted(subjects[0].failed))}. Give its factors a role, or leave it out with `where`"
+            f"no curve can be drawn, because each needs a point or a control without a result: "
+            f"{some(sorted(failed))}. Give its factors a role, or leave it out with `where`"
         )
     return tables
 

@@ -12,15 +12,23 @@ from tests.support.figure_oracle.svg.reader import read_svg
 from tests.support.figure_oracle.trying import try_study
 
 FIGURES = {
+    2: (4, 6),
+    6: (6,),
     7: (1, 3, 6, 7),
-    18: (4, 7),
+    8: (1,),
+    18: (1, 4, 7),
     28: (1, 2, 4),
     46: (2,),
     52: (4,),
     57: (4, 5, 8),
     58: (2, 3),
     59: (8,),
+    64: (0,),
+    73: (2,),
+    163: (2,),
     390: (0,),
+    1015: (4,),
+    1019: (1, 6),
 }
 """The numbers of the figures of each seed. Number 0 is the default figure."""
 

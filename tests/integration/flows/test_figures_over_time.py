@@ -66,6 +66,22 @@ MODELS = """
     def graph(n=100, p=0.1):
         return {"degree": n * p}
 """
+RARE = """
+    import mesa
+
+
+    class Rare(mesa.Model):
+        def __init__(self, seed=0):
+            super().__init__()
+            self.end, self.done = 3 + 4 * seed, 0
+            self.datacollector = mesa.DataCollector({"done": "done"})
+
+        def step(self):
+            self.done += 1
+            self.running = self.done < self.end
+            if self.done % 5 == 0:
+                self.datacollector.collect(self)
+"""
 QUICK = (
     "tracking=off",
     "validation=off",
@@ -77,7 +93,7 @@ QUICK = (
 
 @pytest.fixture(scope="module", autouse=True)
 def _project(tmp_path_factory):
-    with shared_project(tmp_path_factory, {"m.py": MODELS}):
+    with shared_project(tmp_path_factory, {"m.py": MODELS, "rare.py": RARE}):
         yield
 
 
@@ -139,11 +155,22 @@ def test_final_collection_between_the_regular_ones_is_no_dip():
     assert data.query("f0 == 21")["step"].tolist() == [4, 9, 14, 19, 24, 26]
 
 
+def test_run_that_stops_between_collections_keeps_its_result():
+    done = quorumlab.run(
+        *QUICK, "experiment.seeds=[0,1,3]", model="rare.py:Rare", steps=20, quiet=True
+    )
+    data = done.plot(x="step", y="done").data
+    expected = [np.minimum(n_steps, [3, 7, 15]).mean() for n_steps in (5, 10, 15)]
+    assert data["mean"].tolist()[:3] == pytest.approx(expected)
+
+
 def test_point_without_a_result_is_named():
     done = run("fragile", parameters={"a": [0, 1], "b": [0, 1]}, replicates=1)
     subtitle = done.plot(x="step", y="size", color="a").title["subtitle"]
     assert "points without a result: 1 (their curves are missing)" in subtitle
-    with pytest.raises(UserError, match="each needs a point without a result: a-0_b-0"):
+    with pytest.raises(
+        UserError, match="each needs a point or a control without a result: a-0_b-0"
+    ):
         done.plot(x="step", y="size")
 
 

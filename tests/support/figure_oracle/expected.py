@@ -63,6 +63,9 @@ def expect(study, cells, description):
         plain = controls and expect(study, cells, replace(description, relative_to={}))
         is_control = plain and not plain.layout.may_refuse
         layout = replace(layout, may_refuse="no control has a value" if is_control else NO_VALUES)
+    is_theory_alone = "outcome" in description.facet and any(curve.is_theory for curve in curves)
+    if is_theory_alone and not description.is_over_time:
+        layout = replace(layout, may_refuse="a panel has only a theory")
     is_plain = description.form == "line" and len(description.y) == 1 and not controls
     needs_runs = is_plain and len(factors_of(cells)) == 1 and len(study.seeds) > 1
     return Expected(description, layout, curves, has_spread, needs_runs and len(curves) == 1)

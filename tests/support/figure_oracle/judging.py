@@ -92,7 +92,9 @@ def _judge_entries(curves, panel, expected):
     for mark in panel.marks:
         is_alone = mark.kind == "dot" and (mark.x[0].label or not has_lines)
         is_main = is_alone or mark.kind in ("line", "box", "bar")
-        if is_main and any(len(labels) > 1 for labels in mark.entries):
+        # Lines and dots may each have their own legend for the same entries.
+        clear = {label for labels in mark.entries if len(labels) == 1 for label in labels}
+        if is_main and any(len(labels) > 1 and not labels & clear for labels in mark.entries):
             yield Mismatch("mark looks like several entries", str(mark))
             break
 

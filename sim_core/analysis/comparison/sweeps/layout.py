@@ -117,10 +117,15 @@ class Layout:
         return ", ".join(f"{f.name} {f.text(f.values[cell])}" for f in self.factors)
 
 
-def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Layout | None:
-    """Return the layout of points, or None if they cannot tell their factors apart."""
+def layout_of(
+    points: Sequence[PointResult], *, is_sampled: bool = False, among: Sequence[PointResult] = ()
+) -> Layout | None:
+    """Return the layout of points, or None if they cannot tell their factors apart.
+
+    If the points are a slice, `among` has all points of their study.
+    """
     has_parts = any(point.parts for point in points)
-    given = with_formulas(list(_as_each_part_has_them(points)))
+    given = with_formulas(list(_as_each_part_has_them(points, among or points)))
     if _identify(varying_factors(given)):
         points = given
     labels = [point.label for point in points]
@@ -162,7 +167,9 @@ def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Lay
     return Layout(tuple(labels), tuple(factors), False, has_own_names, companions, parts=parts)
 
 
-def _as_each_part_has_them(points: Sequence[PointResult]) -> Iterator[PointResult]:
+def _as_each_part_has_them(
+    points: Sequence[PointResult], among: Sequence[PointResult]
+) -> Iterator[PointResult]:
     """Yield the points, and a shared point once for each set of formulas that its parts use.
 
     For example, one part has `p = 10 / n` and another `p = 0.1`. They share the point with `n = 100`,
@@ -170,12 +177,12 @@ def _as_each_part_has_them(points: Sequence[PointResult]) -> Iterator[PointResul
     of the other part are taken from the points that it has alone.
     """
     formulas: dict[str, set[tuple[tuple[str, str], ...]]] = {}
-    for point in points:
+    for point in among:
         if len(point.parts) == 1:
             formulas.setdefault(point.parts[0], set()).add(tuple(point.derived))
     for point in points:
         variants: dict[tuple[tuple[str, str], ...], list[str]] = {}
-        for part in point.parts if len(point.parts) > 1 else ():
+        for part in point.parts:
             if len(formulas.get(part, ())) == 1:
                 variants.setdefault(next(iter(formulas[part])), []).append(part)
         if not variants:
