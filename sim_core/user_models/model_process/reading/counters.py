@@ -12,6 +12,14 @@ others. So a run stores only the keys that its counters had, and notes when it h
 
 `analysis/state_counts.py` fills in the zeros when the runs are read. A step in which the counter was not
 read, as between the collections of a Mesa model, stays without a value.
+
+A counter holds integers. A `defaultdict(int)` whose sums are divided in place holds means, and a missing mean
+is not 0. Such a dictionary looks like a counter while it is empty. So a run that finds other values in it
+notes that, and it then gets no zeros in any run of the experiment:
+
+>>> counters.refute("people")
+>>> counters.found()
+{'people': {'names': [], 'steps': [], 'at_end': False, 'is_refuted': True}}
 """
 
 from __future__ import annotations
@@ -27,6 +35,7 @@ class Counters:
     def __init__(self) -> None:
         self._names: dict[str, dict[str, None]] = {}
         self._steps: dict[str, list[list[int]]] = {}
+        self._refuted: set[str] = set()
         self.at_end: set[str] = set()
         """The counters among the results, if the run ends now."""
 
@@ -37,12 +46,19 @@ class Counters:
         for step in steps:
             _add_step(ranges, step)
 
+    def refute(self, counter: str) -> None:
+        """Note that a dictionary of a counter's type has held something other than counts."""
+        self._refuted.add(counter)
+
     def found(self) -> Values:
         """Return each counter's metrics, and its steps as the arguments of some ranges."""
-        return {
+        found: Values = {
             name: {"names": list(names), "steps": self._steps[name], "at_end": name in self.at_end}
             for name, names in self._names.items()
         }
+        for name in sorted(self._refuted):
+            found[name] = {"names": [], "steps": [], "at_end": False, "is_refuted": True}
+        return found
 
 
 def _add_step(ranges: list[list[int]], step: int) -> None:

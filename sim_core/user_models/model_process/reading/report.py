@@ -7,7 +7,7 @@ such as "500 ms" is a number with a unit. Anything else is noted in `dropped`, a
 warns of it unless it is kept in another way: in a table, as a category, or as counts of agents
 (`categories.py`). A member of an `IntEnum` is both a number and a category.
 
-A `Counter` is a dictionary whose missing keys are zeros (`counters.py`).
+A `Counter` of integers is a dictionary whose missing keys are zeros (`counters.py`).
 
 A list counts as a series only for a model that runs in one call (`has_series`). The metrics of a
 stepped model are read after every step, and quorumlab makes the series from those.
@@ -20,7 +20,7 @@ import math
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
 from enum import Enum
-from numbers import Real
+from numbers import Integral, Real
 from typing import Any, NamedTuple
 
 from ..messages import Response
@@ -53,18 +53,33 @@ class _Counted(NamedTuple):
     names: list[str]
     length: int | None
     """Of the list. None for a single counter."""
+    has_only_counts: bool
 
 
 def is_counter(value: Any) -> bool:
-    """Return whether a value is a dictionary that gives 0, or an empty counter, for a missing key."""
+    """Return whether a value is a dictionary of counts, in which a missing key means 0."""
+    if not _has_type_of_counter(value):
+        return False
+    return all(
+        isinstance(part, Integral) or (isinstance(part, Counter) and _has_integers(part))
+        for part in value.values()
+    )
+
+
+def _has_integers(counts: Any) -> bool:
+    return all(isinstance(count, Integral) for count in counts.values())
+
+
+def _has_type_of_counter(value: Any) -> bool:
+    """Return whether a dictionary gives the integer 0, or an empty `Counter`, for a missing key."""
     if not isinstance(value, defaultdict):
         return isinstance(value, Counter)
     factory: Any = value.default_factory
     code = getattr(factory, "__code__", None)
     if code is not None and not (code.co_names or code.co_freevars or code.co_argcount):
         missing = factory()  # a function without names, such as `lambda: 0`, has no effects
-        return type(missing) in (int, float) and missing == 0
-    return factory in (int, float, Counter)
+        return type(missing) is int and missing == 0
+    return factory in (int, Counter)
 
 
 def attribute_of(value: Any, name: str, default: Any = None) -> Any:
@@ -202,6 +217,9 @@ class Report:
     def _note_counter(self, name: str, found: _Counted, *, has_series: bool) -> None:
         if found.length is not None and not has_series:
             return
+        if not found.has_only_counts:
+            self.counters.refute(name)
+            return
         steps = range(found.length or int(has_series))
         if self.step is not None:
             steps = range(self.step, self.step + 1)
@@ -296,27 +314,22 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Leaves:
         yield path, None
         return
     leaves = _leaves_of_fields(fields, path)
-    if all(map(is_counter, items or [value])):
-        leaves = _counted(leaves, path, len(items) if items else None)
+    if all(map(_has_type_of_counter, items or [value])):
+        has_only_counts = all(map(is_counter, items or [value]))
+        leaves = _counted(
+            leaves, path, _Counted([], len(items) if items else None, has_only_counts)
+        )
     yield from leaves
 
 
-def _counted(leaves: Leaves, path: tuple[str, ...], length: int | None) -> Leaves:
-    """Yield the leaves of a counter, and then their names. One with other values is a plain dictionary."""
+def _counted(leaves: Leaves, path: tuple[str, ...], counted: _Counted) -> Leaves:
+    """Yield the leaves of a counter, and then `counted` with their names."""
     names = []
-    has_only_counts = True
     for place, found in leaves:
         yield place, found
-        if not isinstance(found, _Counted):
+        if isinstance(found, (float, list)):
             names.append(".".join(place))
-            numbers = found if length else [found]
-            has_only_counts &= isinstance(numbers, list) and all(map(_is_count, numbers))
-    if has_only_counts:
-        yield path, _Counted(names, length)
-
-
-def _is_count(number: Any) -> bool:
-    return type(number) is float and not math.isnan(number)
+    yield path, counted._replace(names=names)
 
 
 def _leaves_of_fields(fields: list[tuple[Any, Any]], path: tuple[str, ...]) -> Leaves:
@@ -383,15 +396,14 @@ def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
     n_absent = len(names) * len(rows) - sum(map(len, rows))
     if len(names) > MAX_NESTED and n_absent > MAX_SERIES:
         return None  # records with names of their own would fill a huge table
-    pairs = list(zip(rows, map(_if_missing, records)))
+    are_counters = all(map(is_counter, records))
+    pairs = [(row, _zero_of(each) if are_counters else None) for row, each in zip(rows, records)]
     return [(name, [row.get(name, missing) for row, missing in pairs]) for name in names]
 
 
-def _if_missing(record: Any) -> Any:
-    """Return the value of a key that a record lacks, without adding that key."""
-    if not is_counter(record):
-        return None
-    return getattr(record, "default_factory", int)()
+def _zero_of(counter: Any) -> Any:
+    """Return the value of a key that a counter lacks, without adding that key."""
+    return getattr(counter, "default_factory", int)()
 
 
 def summarise(values: Sequence[Any]) -> Values:

@@ -71,7 +71,8 @@ def look_up(thing: Any, name: str) -> list[float] | None:
     if is_sequence(thing):  # of records
         rows = [look_up(row, name) for row in thing]
         if any(rows):
-            rows = [row or ([0.0] if is_counter(each) else None) for row, each in zip(rows, thing)]
+            if all(map(is_counter, thing)):
+                rows = [row or [0.0] for row in rows]
             return rows[0] if len(rows) == 1 else [row[-1] if row else math.nan for row in rows]
     return [0.0] if isinstance(thing, AgentsByState) else None
 

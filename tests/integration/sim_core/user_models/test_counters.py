@@ -51,6 +51,22 @@ class Plain(Ward):
 def history(onset=2):
     return {"dead": [tally(deaths(onset, day), lambda: 0) for day in range(1, 5)]}
 
+def means(onset=2, kind="int"):
+    waits = tally(deaths(onset, 4), {"int": int, "float": float}[kind])
+    for cause in waits:
+        waits[cause] /= 1
+    return {"onset": onset, "wait": waits}
+
+def daily_means(onset=2):
+    return {"onset": onset, "wait": [means(onset + day)["wait"] for day in (2, 1, 9)]}
+
+class Averaged(Ward):
+    def metrics(self):
+        waits = tally(deaths(self.onset, self.day), int)
+        if "age" in waits:
+            waits["age"] /= 2
+        return {"day": self.day, "wait": waits}
+
 def last(onset=2):
     return Counter(deaths(onset, 4))
 """
@@ -137,6 +153,25 @@ def test_steps_between_collections_stay_without_a_value():
     ran("--model", "of_mesa.py:Ward", "simulation.steps=5", "parameters.period=2", *SWEEP, name="e")
     np.testing.assert_array_equal(series("dead.flu")[2][:4], [np.nan, 0, np.nan, 0])
     assert not np.isfinite(series("dead.flu")[2][4:]).any()
+
+
+@pytest.mark.parametrize("kind", ["int", "float"])
+def test_means_get_no_zeros_although_one_run_has_none(kind):
+    done = ran("--model", "ward.py:means", f"parameters.kind={kind}", *SWEEP, name="e")
+    assert [run["metrics"].get("wait.age") for run in done.runs] == [1, None, None]
+    assert quorumlab.load("e").runs["wait.flu"].isna().tolist() == [True, False, True]
+
+
+def test_list_of_means_gets_no_zeros_where_one_is_empty():
+    ran("--model", "ward.py:daily_means", "experiment.replicates=1", name="e")
+    assert 0 not in series("wait.flu")[0]
+
+
+def test_means_in_one_run_rule_out_the_zeros_of_all_steps_and_runs():
+    ran("--model", "ward.py:Averaged", LENGTH, *SWEEP, name="e")
+    steps = quorumlab.load("e").steps
+    assert steps["wait.flu"].dropna().tolist() == [1, 1]
+    assert steps["wait.age"].dropna().tolist() == [0.5, 0.5]
 
 
 def test_plain_dictionary_gets_no_zeros():
