@@ -43,7 +43,8 @@ from quorumlab.sim_core.text.doubts import Doubt
 Kind = Literal["function", "method", "steps", "agentpy", "hydra", "script", "command", "program"]
 SeedType = Literal["int", "int31", "numpy", "random", "random_state"]
 Source = Literal["metrics", "collectors", "recorder", "step", "attributes"]
-LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
+LIKE_A_SEED = re.compile(r"(?!(?:n|num|number)_)(.*_)?seed\d*", re.IGNORECASE)
+"""The names that get a warning if they stay fixed. One such as `num_seed` is a count."""
 FURTHER_PLACES = "nested_seeds"
 """The correction for a seed in a place where 0.7.0 did not look, such as a dictionary of the study."""
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"

@@ -32,7 +32,13 @@ from quorumlab.sim_core.user_models.parameters import leaves, with_literals
 
 Stored = Mapping[str, Any]
 IS_SET = "seed-is-set"
-OF_THE_BINDING = ("constant-seed", "constant-further-seeds", "seeds-in-list", "seed-in-object")
+OF_THE_BINDING = (
+    "constant-seed",
+    "constant-further-seeds",
+    "seeds-in-list",
+    "seed-in-object",
+    "seed-in-default",
+)
 
 
 def shared_seed_doubts(points: Sequence[PointSeeds]) -> list[Doubt]:

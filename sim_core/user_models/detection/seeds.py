@@ -14,7 +14,9 @@ seed. `layout_seed` only gets a warning, because such a seed is often meant to s
 
 A seed may also be where no signature declares it: in a dictionary that the study supplies, or in a default
 that JSON cannot hold. Such candidates follow the same rules, but come after all others. Releases up to 0.7.0
-did not look there, and the seeds that they did find must stay as they are.
+did not look there, and the seeds that they did find must stay as they are. A number in such a default is
+replaced only if it is the first. Beside another seed it stays, with a warning, because it may be something
+else, as in `costs={"seed": 30, "fertiliser": 50}`.
 
 A parameter that the user has given a value keeps it, and `shared_seeds.py` warns of that. `null` is no value.
 
@@ -102,6 +104,8 @@ class SeedGuess:
         self.has_refused_a_name = usual != ranked and (named is None or self.is_confirmed)
         self._expect_valid()
         undeclared = [path for path in candidates if path not in declared]
+        self._kept: list[str] = []
+        """The undeclared candidates that keep the number in their default."""
         self.has_further_places = not named and self._add(undeclared, usual)
         """Whether a seed goes where 0.7.0 has put none. This changes the run keys too."""
         self.is_confirmed &= not self.has_further_places
@@ -120,8 +124,15 @@ class SeedGuess:
             self.first = free[0]
         if self._settings.further_seeds is None:
             others = (path for path in free if path != self.first)
-            self.further += [path for path in others if self._is_further_seed(path, usual + free)]
+            further = [path for path in others if self._is_further_seed(path, usual + free)]
+            self._kept = [path for path in further if self._has_number_as_default(path)]
+            self.further += [path for path in further if path not in self._kept]
         return before != (self.first, len(self.further))
+
+    def _has_number_as_default(self, path: str) -> bool:
+        """Return whether a candidate's default is an integer that the user has not set to null."""
+        default = self._owners[path].get("parameters", {}).get(path.rpartition(".")[2])
+        return type(default) is int and path not in dict(leaves(self._given))
 
     def fields(self) -> Values:
         """Return the fields of the binding. A parameter that has a value keeps it."""
@@ -232,6 +243,16 @@ class SeedGuess:
                 "{subject} is the same in all replicates",
                 (fixed[0],),
                 f"If it is the model's seed, set seed_parameter={fixed[0]}.",
+            )
+        elif self._kept:
+            shared = tuple(dict.fromkeys([*self._kept, *fixed]))
+            yield Doubt(
+                "seed-in-default",
+                "All replicates share the seed in {subjects}, so intervals and p-values leave out "
+                "the randomness that comes from it",
+                shared,
+                f"If that is no seed, set 'further_seeds=[{','.join(further)}]'. To give each "
+                f"replicate its own, set 'further_seeds=[{','.join([*further, *shared])}]'.",
             )
         elif fixed and self._settings.further_seeds is None:
             verb = "is" if len(fixed) == 1 else "are"

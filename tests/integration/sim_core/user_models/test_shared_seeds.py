@@ -40,6 +40,20 @@ def share(seed=0.5):
 class Config:
     seed: int = 1
 
+@dataclasses.dataclass
+class Farm:
+    costs: dict = dataclasses.field(default_factory=lambda: {"seed": 30, "fertiliser": 50})
+    seed: int = 0
+
+    def run(self):
+        return {"got": self.costs["seed"], "other": self.costs["fertiliser"], "own": self.seed}
+
+def unbounded(costs={"random_state": 30, "fertiliser": 50, "limit": float("inf")}, seed=0):
+    return {"got": costs["random_state"], "other": costs["fertiliser"], "own": seed}
+
+def spread(num_seed=5, n_seed=2, number_of_seed=1, seed=0):
+    return {"got": num_seed, "own": seed}
+
 def of_object(config):
     return {"got": config.seed, "noise": random.random()}
 
@@ -86,6 +100,25 @@ def test_value_stays_with_a_warning_whose_advice_varies_it(model, setting):
     varied = ran("--model", model, *kept, *advice)
     assert len(set(varied.values("got")) - {3}) == 2
     assert varied.warnings == []
+
+
+@pytest.mark.parametrize("model", ["seeded.py:Farm", "seeded.py:unbounded"])
+def test_number_in_a_default_stays_beside_another_seed_and_both_remedies_work(model):
+    done = ran("--model", model)
+    assert (done.values("got"), done.values("own")) == ([30, 30], list(SEEDS))
+    (warning,) = done.warnings
+    assert f"{SHARED} costs." in warning
+    keep, vary = re.findall(r"set '(.*?)'", warning)
+    kept = ran("--model", model, keep)
+    assert (kept.values("got"), kept.warnings) == ([30, 30], [])
+    assert "(2 reused)" in kept.said
+    varied = ran("--model", model, vary)
+    assert len(set(varied.values("got")) - {30}) == 2
+    assert (varied.values("other"), varied.warnings) == ([50, 50], [])
+
+
+def test_count_is_no_seed():
+    assert ran("--model", "seeded.py:spread", "parameters.num_seed=6").warnings == []
 
 
 def test_warning_depends_on_the_experiment_and_not_on_who_made_the_runs():
