@@ -10,6 +10,7 @@ An experiment has its other settings only once, so they are merged:
 - The baseline is that of the first study that names one.
 - A figure shows the points of its own study, unless all studies have that figure.
 - The settings in `MUST_AGREE` would change the results of the other studies, so they must be equal.
+- So must `simulation.steps`, unless it follows from a parameter, which is then a factor of the experiment.
 - Any other setting, such as an outcome, is taken from the study that sets it.
 """
 
@@ -26,7 +27,7 @@ from quorumlab.sim_core.config.figures import SECTION as FIGURES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point
-from quorumlab.sim_core.runs.point_maker import changed_settings
+from quorumlab.sim_core.runs.point_maker import changed_settings, own_steps
 from quorumlab.sim_core.runs.slices import PART, conditions_of
 from quorumlab.sim_core.schema import Frozen
 from quorumlab.sim_core.text.early_warnings import note_early
@@ -41,6 +42,7 @@ MUST_AGREE = (
     "comparison.where",
     "validation.expectations",
 )
+LENGTH = "simulation.steps"
 MAX_TITLE = 50
 """It leaves room for the hash in a generated name."""
 Values = dict[str, Any]
@@ -68,6 +70,8 @@ def joined(studies: Mapping[str, Study], defaults: Mapping[str, Any]) -> Study:
     dumps = {name: study.config.model_dump(mode="json") for name, study in studies.items()}
     for key in MUST_AGREE:
         _agreed(key, {name: part_at(values, key) for name, values in dumps.items()})
+    if any(own_steps(values) is None for values in dumps.values()):
+        _agreed(LENGTH, {name: part_at(values, LENGTH) for name, values in dumps.items()})
     first, _, example = next(iter(studies.values()))
     decided = _decided(studies)
     sections = type(first).model_fields.keys() - first.settings.model_fields.keys()
@@ -213,6 +217,7 @@ def _agreed(key: str, values: Values) -> Any:
         if other != value:
             raise ConfigurationError(
                 f"the studies {first} and {name} differ in {key}, but one experiment can have only "
-                "one value there. Give them the same value, or run each study with its own command"
+                "one value there. Give them the same value, for example by setting it in the "
+                "command, or run each study with its own command"
             )
     return value

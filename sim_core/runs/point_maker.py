@@ -43,13 +43,14 @@ def with_given(settings: Mapping[str, Any], given: Mapping[str, Any]) -> dict[st
         ConfigurationError: a derived value cannot be computed.
     """
     values = with_values(settings, given)
-    steps = _own_steps(values)
+    steps = own_steps(values)
     if steps is not None:
         values["simulation"] = values["simulation"] | {"steps": steps}
     return values
 
 
-def _own_steps(values: Mapping[str, Any]) -> float | None:
+def own_steps(values: Mapping[str, Any]) -> float | None:
+    """Return the number of steps that a model's own parameters ask for, if they do."""
     return OwnLength.of(load_model(values["model"])).own_steps(values)
 
 
@@ -92,7 +93,7 @@ def expect_whole_runs(config: ExperimentConfig, points: Sequence[Point]) -> None
     ends = drawn_ends(config)
     for point in points if ends else ():
         values = base | point.settings
-        if _own_steps(values) is None:
+        if own_steps(values) is None:
             continue
         horizon = values["simulation"]["steps"]
         draw = _longest_draw(values, ends)

@@ -34,6 +34,8 @@ STUDIES = {
         design: {factors: {parameters.mass: [8, 12]}}
     """,
     "seeded": "experiment: {seed: 7}",
+    "short": "simulation: {steps: 2}\nparameters: {mass: 2}",
+    "long": "simulation: {steps: 9}\nparameters: {mass: 4}",
     "other_energy": "outcomes: {energy: speed}",
     "drawn": "uncertainty: {factors: {parameters.force: [1, 2]}}",
 }
@@ -43,6 +45,14 @@ STUDIES = {
 def project(tmp_path_factory):
     files = {f"conf/study/{name}.yaml": text for name, text in STUDIES.items()}
     files["cart.py"] = "def simulate(mass=1, force=12):\n    return {'speed': force / mass}\n"
+    files["rolling.py"] = """
+        class Cart:
+            def __init__(self, mass=1):
+                self.mass, self.distance = mass, 0
+            def step(self):
+                self.distance += 12 / self.mass
+                return {"distance": self.distance}
+    """
     with shared_project(tmp_path_factory, files):
         yield
 
@@ -127,6 +137,16 @@ def test_contradiction_is_refused_with_its_key(other, key):
 
 def test_command_can_settle_a_contradiction():
     assert composed("heavy,seeded", "experiment.seed=3")[0].experiment.seed == 3
+
+
+def test_studies_of_two_lengths_are_refused_until_the_command_sets_one():
+    words = ("rolling.py:Cart", "-m", "+study=short,long", "experiment.name=lengths")
+    refused = command(*words)
+    assert "studies short and long differ in simulation.steps" in refused.err
+    assert "setting it in the command" in refused.err
+    done = command(*words, "simulation.steps=3")
+    assert done.code == 0, done.err
+    assert quorumlab.load("lengths").means["distance"].to_dict() == {"short": 18, "long": 9}
 
 
 def test_settings_are_shown_for_one_study_only():
