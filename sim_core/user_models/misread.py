@@ -14,13 +14,15 @@ its run has used can make a counter.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import COUNTERS
+from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import (
+    may_have_counters,
+)
 from quorumlab.sim_core.user_models.restored import has_code_at_risk
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
@@ -41,11 +43,7 @@ def may_lack_zeros(settings: Mapping[str, Any], details: Mapping[str, Any]) -> b
         return False
     if dict(settings.get("binding") or {}).get("kind") in ("command", "program"):
         return False
-    return has_code_at_risk(settings, details, _may_have_counters)
-
-
-def _may_have_counters(sources: Collection[bytes]) -> bool:
-    return any(map(COUNTERS.search, sources))
+    return has_code_at_risk(settings, details, may_have_counters)
 
 
 def may_be_misread(settings: ExternalSettings, details: Mapping[str, Any], folder: Path) -> bool:

@@ -7,14 +7,17 @@ come from a run that was wrong already. Such a run starts over.
 
 Up to 0.7.0, some views of arrays became copies (`shared_memory`), and a run did not note its counters
 (`reading/counters.py`). The snapshot no longer shows either, so the run starts over if the model's code has
-a word that is needed to make such a view or a counter. All other checkpoints are used.
+a name that is needed to make such a view or a counter. Comments and strings do not count. All other
+checkpoints are used.
 
 A checkpoint of today has `FORMAT` in its header. `user_models/restored.py` judges stored results.
 """
 
 from __future__ import annotations
 
+import ast
 import re
+import warnings
 from collections.abc import Collection, Iterable
 from pathlib import Path
 
@@ -24,20 +27,56 @@ from .obstacles import Obstacle
 
 FORMAT = 3
 EARLIER = "an earlier release has saved it"
-COUNTERS = re.compile(rb"\bCounter\b|\bdefaultdict\(\s*(int|float|lambda)\b")
+COUNTERS = re.compile(rb"\bCounter\b|\bdefaultdict(\(\s*(int|lambda)|\s+as)\b")
+TYPE_CODE = r"[<>=]?([a-zA-Z]\d+|\?|(float|u?int|bool)\d*)"
 VIEWS = re.compile(
-    rb"recarray|\brec\b|to_records|recfunctions|genfromtxt|\bma\b|[Mm]asked(_|Array)|stride_tricks"
-    rb"|frombuffer|buffer\s*=|as_array|memmap|mmap_mode|(\.|as)matrix\(|ndarray\s*\)\s*:|\.view\("
-    rb"|\.numpy\(|\bdtype\s*(\(|=\s*([\[{(A-Z]|list\(|[\"'][^\"']*,))"
+    rb"\b(recarray|rec|to_records|recfunctions|(gen|rec)from(txt|csv)|ma|(to_)?masked_array"
+    rb"|MaskedArray|stride_tricks|frombuffer|as_array|(open_)?memmap|mmap_mode|asmatrix)\b"
+    rb"|[(,]\s*buffer\s*=|\.(matrix|view|numpy)\(|\bclass\s[^:]*\bndarray\b"
+    rb"|\bdtype\s*(\(|=\s*([\[{(A-Z]|list\(|[\"'][^\"']*,))"
     # The field of a structured array, as in ("cash", "f8") or ("cash", float)
-    rb"|\(\s*[\"']\w+[\"']\s*,\s*([\"'][<>=]?([a-zA-Z]\d+|\?|(float|u?int|bool)\d*)[\"']"
+    rb"|\(\s*[\"']\w+[\"']\s*,\s*([\"']" + TYPE_CODE.encode() + rb"[\"']"
     rb"|(float|int|bool|object|(np|numpy)\.(float|u?int|bool)\w*)\s*[,)])"
 )
+TAKE_CODE = ("eval", "exec", "getattr", "import_module", "__import__")
+"""The functions whose strings are names or code."""
+
+
+class _WithoutWords(ast.NodeTransformer):
+    """Reduces each string to what tells the type of a structured array: a type code, or a comma."""
+
+    def visit_Call(self, node: ast.Call) -> ast.AST:
+        name = getattr(node.func, "id", None) or getattr(node.func, "attr", None)
+        return node if name in TAKE_CODE else self.generic_visit(node)
+
+    def visit_Constant(self, node: ast.Constant) -> ast.AST:
+        if isinstance(node.value, str) and not re.fullmatch(TYPE_CODE, node.value):
+            return ast.Constant("," if "," in node.value else "_")
+        return node
+
+
+def _code_of(source: bytes) -> bytes:
+    """Return a source without comments and the words in strings, or all of it if it is not Python."""
+    if source.lstrip().startswith(b"{"):  # a notebook, whose code is in strings
+        return source
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            return ast.unparse(_WithoutWords().visit(ast.parse(source))).encode()
+    except (SyntaxError, ValueError, RecursionError):
+        return source
+
+
+def may_have_counters(sources: Collection[bytes]) -> bool:
+    """Return whether source files may make counters, whose zeros 0.7.0 has left out."""
+    suspects = (each for each in sources if b"Counter" in each or b"defaultdict" in each)
+    return any(COUNTERS.search(_code_of(each)) for each in suspects)
 
 
 def may_have_views(sources: Collection[bytes]) -> bool:
     """Return whether source files may make views of arrays that 0.7.0 has saved as copies."""
-    return any(b"numpy" in each for each in sources) and any(map(VIEWS.search, sources))
+    has_numpy = any(b"numpy" in each for each in sources)
+    return has_numpy and any(VIEWS.search(_code_of(each)) for each in sources)
 
 
 def expect_nothing_at_risk(state: Values, files: Iterable[str]) -> None:
@@ -47,7 +86,7 @@ def expect_nothing_at_risk(state: Values, files: Iterable[str]) -> None:
         Unusable: The run must start over.
     """
     sources = [Path(file).read_bytes() for file in files]
-    if any(map(COUNTERS.search, sources)):
+    if may_have_counters(sources):
         raise Unusable(f"{EARLIER} without noting which metrics come from a Counter")
     if "saved" not in state and may_have_views(sources):
         raise Unusable(f"{EARLIER}, and may have turned views of arrays into copies")
