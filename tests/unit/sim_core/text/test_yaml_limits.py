@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from quorumlab.flows.config.interpolations import refuse_large_interpolations
-from quorumlab.flows.services.project_deployments import project_deployments
+from quorumlab.flows.services.project_deployments import read_prefect_yaml
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text import yaml_limits
 
@@ -66,6 +66,6 @@ def test_deployments_of_a_project_have_the_same_limits(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     Path("prefect.yaml").write_text("deployments: &all [*all]")
-    warnings: list[str] = []
-    assert list(project_deployments(warnings.append)) == []
-    assert warnings == ["prefect.yaml: line 1: *all refers to itself. Remove the reference"]
+    with pytest.raises(ConfigurationError) as refusal:
+        read_prefect_yaml()
+    assert str(refusal.value) == "prefect.yaml: line 1: *all refers to itself. Remove the reference"
