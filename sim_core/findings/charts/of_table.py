@@ -192,8 +192,7 @@ class Placement:
         dots: Spec = {"x": x, "y": number_encoding("mean", table.y_axis)}
         transform = [{"filter": "datum.has_own_dot"}]
         if self._has_only_dashes:
-            drawn = set(self.data[ENTRY][self.data["has_own_dot"] & self.data["mean"].notna()])
-            key = DOTS | {"values": [entry for entry in self.entries if entry in drawn]}
+            key = DOTS | {"values": self.entries}
             # With the same field or order as the dashes, the two keys would be merged.
             scale = {"domain": self.entries[::-1], "range": shapes(len(self.entries))[::-1]}
             dots["shape"] = self.by_entry([], key) | {"field": "lone", "scale": scale}
@@ -278,10 +277,10 @@ class Placement:
         has_mark = rows["value"] > 0 if "top" in rows else rows["value"].notna()
         is_coloured = field == ENTRY or ~rows["is_neutral"].to_numpy()
         drawn = set(data[field][has_mark.to_numpy() & is_coloured].unique())
-        if not drawn or drawn >= set(every):
+        if drawn >= set(every):
             return encoding
         values = [value for value in every if value in drawn]
-        return encoding | {"legend": encoding["legend"] | {"values": values}}
+        return encoding | {"legend": encoding["legend"] | {"values": values} if values else None}
 
     def _all_styles(self) -> Spec:
         """Several entries take whichever styles no factor has."""
