@@ -16,7 +16,7 @@ that would need a longer one.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.factors import values_at
@@ -25,8 +25,10 @@ from quorumlab.sim_core.model_interface.lengths import OwnLength
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.model_registry import load_model, stored_model
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
-from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import listed
+
+if TYPE_CHECKING:  # the package without extras reads results, and lacks what a plan needs
+    from quorumlab.sim_core.runs.plan import Point
 
 KEEP = object()
 """Stands for an empty cell, which leaves the configuration's value."""

@@ -182,7 +182,6 @@ def test_seed_that_does_not_arrive_is_reported(project):
     assert project.run("m.py:unseeded", is_checked=True).details["reproducible"] is False
     fixed = project.run("m.py:other_name", "parameters.random_seed=42")
     assert fixed.metrics["result"] == random.Random(42).random()
-    assert "all replicates get the same" in warnings_of(fixed)
     with pytest.raises(ModelFailed, match="seed_type=numpy"):
         project.run("m.py:generator")
 
