@@ -54,8 +54,8 @@ from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.figures.tabulate import tables_of
 from quorumlab.sim_core.text.escaping import printable
 
-MAX_STEPS = 366
-"""A picture has about as many pixels in its width. The days of a year are drawn in full."""
+MAX_STEPS = 300
+"""A picture has about as many pixels in its width."""
 MAX_EVENTS = 1_000
 """A line in steps needs each of its corners."""
 MAX_VALUES = 60_000
@@ -127,7 +127,7 @@ class Placement:
         else:
             whole |= self._from_template()
             layers = whole.pop("layer")
-        if "has_own_dot" in self.data and self.data["has_own_dot"].any():
+        if "has_own_dot" in self.data:
             layers = [*layers, *self._lone_values()]
         n_cells = len(table.arrangement.layout.labels)
         if table.kind == "scatter" and n_cells > self.max_dots:
@@ -161,16 +161,23 @@ class Placement:
         if table.kind != "boxes":  # whiskers are values of runs
             data = self._with_intervals(data, table.y_axis, "low", "high")
         data = self._of_kind(data)
-        if table.kind == "courses":
-            data["has_own_dot"] = self._is_alone(data, "mean")
-            data["has_no_band"] = self._is_alone(data, "low")
-        elif table.kind == "curves" and self._template == "curves":
-            is_alone = self._is_alone(data, "mean")
-            needs_shapes = self._has_only_dashes and bool(is_alone.any())
-            data["has_own_dot"] = np.where(data["is_theory"], is_alone, needs_shapes)
-        if "has_own_dot" in data and data["has_own_dot"].any():
+        flags = {name: own for name, own in self._flags_of_lone_values(data).items() if own.any()}
+        if "has_own_dot" in flags:
             data["lone"] = data[ENTRY]
-        return data
+        return data.assign(**flags)
+
+    def _flags_of_lone_values(self, data: pd.DataFrame) -> dict[str, pd.Series[bool]]:
+        """Return the rows that need a dot or a rule of their own, since no line or band reaches them."""
+        if self.table.kind == "courses":
+            return {
+                "has_own_dot": self._is_alone(data, "mean"),
+                "has_no_band": self._is_alone(data, "low"),
+            }
+        if self.table.kind != "curves" or self._template != "curves":
+            return {}
+        is_alone = self._is_alone(data, "mean")
+        needs_shapes = self._has_only_dashes and bool(is_alone.any())
+        return {"has_own_dot": is_alone.where(data["is_theory"], needs_shapes)}
 
     @property
     def _has_only_dashes(self) -> bool:
@@ -392,7 +399,7 @@ def _courses(placed: Placement) -> list[Spec]:
             band = {"y": y | {"field": low}, "y2": {"field": high}, "color": colour}
             mark = line | {"type": "area", "opacity": opacity}
             layers.append(layer(mark, {"filter": "!datum.is_theory"}, **each, **band))
-            if placed.data["has_no_band"].any():
+            if "has_no_band" in placed.data:
                 rule = {"type": "rule", "opacity": 0.4}
                 layers.append(layer(rule, {"filter": "datum.has_no_band"}, x=x, **band))
     curves = each | {"y": y, "strokeDash": placed.styles["dash"]}
