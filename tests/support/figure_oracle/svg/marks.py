@@ -145,7 +145,7 @@ class MarkReader:
 
 
 def _rounded(text):
-    """Return the values that round to a text. The last zeros of a large number may be rounded too."""
+    """Return the values that round to a label. The last zeros of a large number may be rounded too."""
     digits = re.match(r"[-−]?([\d,.]+)", text)
     whole, _, decimals = digits[1].replace(",", "").partition(".")
     n_rounded = 0 if decimals else min(len(whole) - len(whole.rstrip("0")), max(len(whole) - 3, 0))
