@@ -49,11 +49,25 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items.sort(key=lambda item: [part not in item.nodeid for part in first])
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
-    """Refuse new processes and servers while a test of this folder runs, and its fixtures."""
+def _guarded(item: pytest.Item) -> Iterator[None]:
     if Path(__file__).parent not in item.path.parents:
         return (yield)
     with pytest.MonkeyPatch.context() as patch:
         _guard(patch)
         return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_setup(item: pytest.Item) -> Iterator[None]:
+    """Refuse new processes and servers while the fixtures of a test of this folder are made.
+
+    The teardown is not guarded. That of a worker's last test also stops the servers of the whole
+    session, which integration tests may have started.
+    """
+    return (yield from _guarded(item))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
+    """Refuse new processes and servers while a test of this folder runs."""
+    return (yield from _guarded(item))
