@@ -29,6 +29,7 @@ from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
+from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.config.outcomes import definitions_in
 from quorumlab.sim_core.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
@@ -113,7 +114,7 @@ def run_records(
     declared = _declared(experiment, rows[0])
     units = units or common_units(rows, declared)
     shown = under_own_names(units.shown, taken=())
-    defined = _named_outcomes(experiment) if outcomes is None else outcomes
+    defined = definitions_in(_own_section(experiment, OUTCOMES)) if outcomes is None else outcomes
     section = experiment.config.get("metrics")  # the built-in model has other settings there
     meanings = Meanings(
         declared,
@@ -123,6 +124,7 @@ def run_records(
         units=shown,
         defined=defined,
         is_described_by_user=isinstance(section, Mapping) and section.keys() >= declared.keys(),
+        titles=_own_section(experiment, TITLES),
     )
     doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
     maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)
@@ -152,11 +154,12 @@ def run_records(
     return _with_infinities(records)
 
 
-def _named_outcomes(experiment: Experiment) -> dict[str, Definition]:
-    outcomes = experiment.config.get(OUTCOMES)
-    if not outcomes or OUTCOMES in stored_model(experiment.config["model"]).settings.model_fields:
+def _own_section(experiment: Experiment, key: str) -> dict[str, Any]:
+    """Return a section of the settings, unless a plug-in has a setting of that name."""
+    section = experiment.config.get(key)
+    if not section or key in stored_model(experiment.config["model"]).settings.model_fields:
         return {}
-    return definitions_in(outcomes)
+    return dict(section)
 
 
 def _n_before_cost(outcomes: Mapping[str, Definition]) -> int:

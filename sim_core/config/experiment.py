@@ -25,6 +25,8 @@ from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, Sqli
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.config.outcomes import Outcomes, definitions_in
 from quorumlab.sim_core.config.seeds import Seeds
+from quorumlab.sim_core.config.titles import SECTION as TITLES
+from quorumlab.sim_core.config.titles import Titles
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.config.validation import OwnExpectation as OwnExpectation
 from quorumlab.sim_core.config.validation import ValidationConfig as ValidationConfig
@@ -386,12 +388,26 @@ class ExperimentConfig(ModelSettings):
 
     figures: Figures = Field({}, exclude_if=operator.not_)
     """The charts of the study, by name, such as `{peaks: {x: beta, y: peak, color: size}}`. If you name
-    any, quorumlab draws only these."""
+    any, quorumlab draws only these. A figure may also be a function, as in `{traders: figures.py:traders}`."""
+
+    titles: Titles = Field({}, exclude_if=operator.not_)
+    """The words that figures and tables show for factors, their values and results, such as
+    `{beta: Infection rate, rule=fifo: First come}`."""
 
     @property
-    def named_figures(self) -> Mapping[str, Figure]:
+    def named_titles(self) -> Mapping[str, str]:
+        """The setting `titles`. A plug-in may have a setting of that name."""
+        return {} if TITLES in self.settings.model_fields else self.titles
+
+    @property
+    def named_figures(self) -> Mapping[str, Figure | str]:
         """The setting `figures`. A plug-in may have a setting of that name."""
         return {} if FIGURES in self.settings.model_fields else self.figures
+
+    @property
+    def figure_functions(self) -> dict[str, str]:
+        """The figures that are functions, each as `FILE.py:NAME`."""
+        return {name: each for name, each in self.named_figures.items() if isinstance(each, str)}
 
     @property
     def named_outcomes(self) -> dict[str, Definition]:
@@ -452,7 +468,8 @@ def experiment_with(settings: type[ModelSettings]) -> type[ExperimentConfig]:
     Raises:
         ConfigurationError: the model uses a key that every experiment has.
     """
-    common = {*ExperimentConfig.model_fields, "settings", "points", "choices"} - {OUTCOMES, FIGURES}
+    common = {*ExperimentConfig.model_fields, "settings", "points", "choices"}
+    common -= {OUTCOMES, FIGURES, TITLES}  # plug-ins could use these names before quorumlab did
     taken = sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common)
     if taken:
         raise ConfigurationError(

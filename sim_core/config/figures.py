@@ -3,22 +3,29 @@
     figures:
       delivery: {x: churn, y: delivered, color: rule}
       spread: {x: step, y: informed, color: rule, where: {churn: 0.1}}
+      nodes: figures.py:nodes
 
-`Results.plot` and `quorumlab plot` take the same fields. This module checks what can be checked without
-points. `findings/figures` computes the table of a figure.
+`Results.figure`, `Results.plot` and `quorumlab plot` take the same fields. This module checks what can be
+checked without points. `findings/figures` computes the table of a description, and
+`tasks/report/figure_functions.py` calls a figure that is a function.
 """
 
 from __future__ import annotations
 
+import re
+from operator import not_
 from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
+from quorumlab.sim_core.config.titles import Titles
 from quorumlab.sim_core.schema import Frozen
 
 SECTION = "figures"
 STEP = "step"
 MAX_FIGURES = 50
+FUNCTION = re.compile(r"(?P<file>.+\.py):(?P<name>[^\W\d]\w*)")
 
 
 def _as_names(given: Any) -> Any:
@@ -51,16 +58,23 @@ class Figure(Frozen):
     """The values of the points to draw, as in {loss: 0.5}."""
     relative_to: dict[str, Any] = Field({}, max_length=50)
     """The values of the control. Each point's mean is divided by the mean of its control."""
-    kind: Literal["line", "heatmap", "box", "ecdf", "shares"] | None = None
+    kind: Literal["line", "heatmap", "box", "ecdf", "shares", "bar", "runs"] | None = None
     """The kind of chart. By default, quorumlab chooses it from the other fields."""
     log: Annotated[tuple[Literal["x", "y"], ...], BeforeValidator(_as_axes)] = ()
     """The logarithmic axes: `x`, `y` or `both`. By default, axes are logarithmic if their values need it."""
+    estimator: Literal["mean", "median", "sd", "rms"] | None = Field(None, exclude_if=not_)
+    """What is computed over the runs of a point. The default is the mean."""
+    errorbar: Literal["ci", "sd", "range", "none"] | None = Field(None, exclude_if=not_)
+    """What bands and error bars show: the estimate's 95 % interval, one standard deviation of the runs to
+    each side, or their range. The default is `ci`, unless the intervals would hide the curves."""
+    titles: Titles = Field({}, exclude_if=not_)
+    """Titles for this figure alone. The keys `x`, `y` and `color` name its axes and its legend."""
 
     @model_validator(mode="after")
     def _check_kind(self) -> Figure:
-        if self.x == STEP and self.kind in ("heatmap", "box", "ecdf"):
+        if self.x == STEP and self.kind in ("heatmap", "box", "ecdf", "bar"):
             raise ValueError(
-                f"x: step cannot be drawn as {self.kind}. Use kind: line or kind: shares"
+                f"x: step cannot be drawn as {self.kind}. Use kind: line, runs or shares"
             )
         if self.kind == "ecdf" and self.x is not None:
             raise ValueError(
@@ -79,13 +93,49 @@ class Figure(Frozen):
             )
         return self
 
+    @model_validator(mode="after")
+    def _check_estimate(self) -> Figure:
+        has_errorbar = self.errorbar not in (None, "none")
+        if self.kind in ("box", "ecdf", "shares") and (self.estimator or has_errorbar):
+            raise ValueError(
+                f"kind: {self.kind} has no estimator and no errorbar. Leave them out, or use kind: "
+                "line or bar"
+            )
+        if self.kind == "heatmap" and has_errorbar:
+            raise ValueError("a heat map has no room for an errorbar. To map the spread, use estimator: sd")
+        if self.estimator in ("sd", "rms") and self.errorbar in ("sd", "range"):
+            raise ValueError(
+                f"errorbar: {self.errorbar} shows the values of single runs, which do not belong on "
+                f"the axis of estimator: {self.estimator}. Use errorbar: ci or none"
+            )
+        if self.estimator in ("sd", "rms") and self.kind == "runs":
+            raise ValueError(
+                f"kind: runs shows the values of single runs, which do not belong on the axis of "
+                f"estimator: {self.estimator}. Use estimator: mean or median, or another kind"
+            )
+        return self
 
-def _with_plain_names(figures: dict[str, Figure]) -> dict[str, Figure]:
+
+def _described_or_function(given: Any) -> Any:
+    """Validate a description here, so that its errors do not speak of the other type too."""
+    if not isinstance(given, str):
+        return Figure.model_validate(given)
+    if FUNCTION.fullmatch(given) is None:
+        raise ValueError(
+            "expected fields such as {x: rate, y: wait}, or a function such as figures.py:waits"
+        )
+    return given
+
+
+def _with_plain_names(figures: dict[str, Any]) -> dict[str, Any]:
     if not all(name.strip() and name.isprintable() for name in figures):
         raise ValueError("the name of a figure must be one line of text")
     return figures
 
 
+# A form does not offer functions, and `flows/config/registered.py` refuses them.
 Figures = Annotated[
-    dict[str, Figure], Field(max_length=MAX_FIGURES), AfterValidator(_with_plain_names)
+    dict[str, Annotated[Figure | SkipJsonSchema[str], BeforeValidator(_described_or_function)]],
+    Field(max_length=MAX_FIGURES),
+    AfterValidator(_with_plain_names),
 ]

@@ -95,6 +95,8 @@ class Meanings:
     is_described_by_user: bool = False
     """Whether `declared` comes from the user's settings. A model that describes its own metrics has also
     chosen what they are, so that they need no outcomes."""
+    titles: Mapping[str, str] = field(default_factory=dict)
+    """The setting `titles`, which also names factors and their values."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.
@@ -267,6 +269,7 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         *of_outcomes,
         defined=next((each.defined for each in distinct if each.defined), {}),
         is_described_by_user=any(each.is_described_by_user for each in distinct),
+        titles={key: title for each in reversed(distinct) for key, title in each.titles.items()},
     )
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import PointNames
@@ -106,6 +107,22 @@ def _is_sections(part: Any) -> bool:
 def plain_name(key: str) -> str:
     """Return a setting's name as a factor. A parameter called `kind` is stored under its section's key."""
     return "kind" if key == "parameters" else key.removeprefix("parameters.")
+
+
+def short_names(names: Iterable[str]) -> dict[str, str]:
+    """Return the shortest ending of each dotted name that no other name has, and that begins with a word.
+
+    >>> list(short_names(["cfg.rate", "a.size", "b.size", "sizes.0", "n", "cfg.n"]).values())
+    ['rate', 'a.size', 'b.size', 'sizes.0', 'n', 'cfg.n']
+    """
+    endings = {
+        name: [name.split(".", k)[-1] for k in range(name.count("."), -1, -1)] for name in names
+    }
+    counts = Counter(ending for own in endings.values() for ending in own)
+    return {
+        name: next((each for each in own if counts[each] == 1 and each[:1].isalpha()), name)
+        for name, own in endings.items()
+    }
 
 
 def flatten(value: Mapping[str, Any], prefix: str = "") -> dict[str, Scalar]:

@@ -81,7 +81,7 @@ def selected(
 def is_in_slice(settings: Mapping[str, Any], where: Where) -> bool:
     """Return whether a point has one of the given values of each factor."""
     return all(
-        name in settings and any(_equal_levels(value, _values(settings, name)) for value in asked)
+        name in settings and any(equal_levels(value, _values(settings, name)) for value in asked)
         for name, asked in conditions_of(where).items()
     )
 
@@ -152,7 +152,7 @@ def _is_among(value: Any, levels: Sequence[Any]) -> bool:
     return any(type(value) is type(level) and value == level for level in levels)
 
 
-def _equal_levels(value: Any, levels: Sequence[Any]) -> list[Any]:
+def equal_levels(value: Any, levels: Sequence[Any]) -> list[Any]:
     """Return the levels that a value stands for."""
     number = _as_number(value)
     numbers = [level for level in levels if type(level) in (int, float)]
@@ -172,8 +172,8 @@ def _equal_levels(value: Any, levels: Sequence[Any]) -> list[Any]:
 
 
 def _matches(name: str, value: Any, levels: Sequence[Any], key: str) -> list[Any]:
-    """Return the `_equal_levels`, or raise an error that names the nearest level."""
-    found = _equal_levels(value, levels)
+    """Return the `equal_levels`, or raise an error that names the nearest level."""
+    found = equal_levels(value, levels)
     if found:
         return found
     number = _as_number(value)

@@ -6,7 +6,7 @@ import math
 import re
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import pairwise
 from operator import ne
@@ -88,6 +88,19 @@ class Factor:
 
     name: str
     values: tuple[Any, ...]
+    title: str | None = field(default=None, compare=False)
+    titles_of_values: Mapping[Any, str] = field(default_factory=dict, compare=False)
+    """With `title`, the study's own words. Only figures and tables get them (`findings/words.py`)."""
+
+    @property
+    def heading(self) -> str:
+        """The words for the factor on an axis or above a legend."""
+        return self.name.replace("_", " ") if self.title is None else self.title
+
+    def label(self, value: Any) -> str:
+        """Return the title of a value, or else its `text`."""
+        title = self.titles_of_values.get(value)
+        return self.text(value) if title is None else title
 
     @cached_property
     def is_number(self) -> bool:

@@ -1,0 +1,133 @@
+"""The words that people read for a factor, a value or a result: on axes, in legends and in tables.
+
+The first of these that exists is taken:
+
+1. The entry in `titles`, as it is. A figure's own `titles` come before those of the study.
+2. The `title` and the `unit` in `metrics`, which may describe a factor too.
+3. The name, with spaces for underscores. A nested factor has its shortest unique name.
+
+For example, the factor `cfg.arr_rate` is "arr rate". With `metrics: {cfg.arr_rate: {title: Arrivals, unit:
+1/h}}` it is "Arrivals (1/h)". With `titles: {arr_rate: Demand}` it is "Demand".
+
+The words may hold formulas between dollar signs. Each output converts them last (`text/math_titles.py`).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+from quorumlab.sim_core.analysis.comparison.factors import Factor
+from quorumlab.sim_core.metrics.meanings import Meanings, Metric
+from quorumlab.sim_core.runs.point_values import short_names
+from quorumlab.sim_core.runs.slices import PART, equal_levels
+
+ROLES = ("x", "y", "color")
+"""In a figure's own `titles`, these keys stand for its axes and its legend."""
+
+
+def in_words(name: str) -> str:
+    """Return a name from the code as a reader would write it."""
+    return name.replace("_", " ")
+
+
+@dataclass(frozen=True)
+class Words:
+    """The words of one study."""
+
+    meanings: Meanings
+    """They hold the study's `titles`."""
+    factors: Sequence[str] = ()
+    """The plain names of all factors of the study, among which a short name must be unique."""
+
+    def with_titles(self, titles: Mapping[str, str]) -> Words:
+        """Return the words with further titles, which come first."""
+        if not titles:
+            return self
+        own = {key: title for key, title in self.meanings.titles.items() if key not in titles}
+        return replace(self, meanings=replace(self.meanings, titles={**titles, **own}))
+
+    @cached_property
+    def _short(self) -> dict[str, str]:
+        return short_names(self.factors)
+
+    def keys_of(self, factor: str) -> list[str]:
+        """Return the names by which `titles` may call a factor."""
+        return [factor, f"parameters.{factor}", self._short.get(factor, factor)]
+
+    def _given(self, keys: Sequence[str]) -> str | None:
+        return next((title for key, title in self.meanings.titles.items() if key in keys), None)
+
+    def title_of_factor(self, name: str) -> str | None:
+        """Return the study's own words for a factor, or None if it has none."""
+        keys = self.keys_of(name)
+        given = self._given(keys)
+        if given is not None:
+            return given
+        declared = self.meanings.declared
+        meaning = next((declared[key] for key in keys if key in declared), Metric())
+        if not (meaning.title or meaning.unit):
+            return None
+        return _with_unit(meaning.title or in_words(keys[-1]), meaning.unit)
+
+    def factor(self, name: str) -> str:
+        """Return the words for a factor."""
+        title = self.title_of_factor(name)
+        return in_words(self._short.get(name, name)) if title is None else title
+
+    def titles_of_values(self, factor: Factor) -> dict[Any, str]:
+        """Return the titles that some values of a factor have. Equal titles get their values added."""
+        keys = self.keys_of(factor.name)
+        is_of_parts = factor.name in (PART, f"study.{PART}", "point")
+        found: dict[Any, str] = {}
+        for key, title in self.meanings.titles.items():
+            name, equals, value = key.partition("=")
+            if equals and name in keys:
+                levels = equal_levels(value, factor.levels)
+            else:
+                levels = [key] if is_of_parts and key in factor.levels else []
+            for level in levels:
+                found.setdefault(level, title)
+        if not found:
+            return found
+        counts = Counter(found.get(level, factor.text(level)) for level in factor.levels)
+        return {
+            level: title if counts[title] == 1 else f"{title} ({factor.text(level)})".strip()
+            for level, title in found.items()
+        }
+
+    def titled(self, factor: Factor) -> Factor:
+        """Return a factor whose `heading` and `label` are these words."""
+        titles = self.titles_of_values(factor)
+        return replace(factor, title=self.factor(factor.name), titles_of_values=titles)
+
+    def title_of_result(self, name: str, *, with_unit: bool = True) -> str | None:
+        """Return the study's own words for an outcome, a series or a formula, or None if it has none."""
+        given = self._given([name])
+        if given is not None:
+            return given
+        meaning = self.meanings.of(name)
+        outcome = self.meanings.outcome(name)
+        if outcome is not None and outcome.detail:  # chosen by quorumlab, such as the peak of a series
+            of_series = self.title_of_result(outcome.metric, with_unit=with_unit)
+            return None if of_series is None else f"{of_series}: {outcome.detail}"
+        if not meaning.title:
+            return None
+        return _with_unit(meaning.title, meaning.unit if with_unit else "")
+
+    def result(self, name: str, *, with_unit: bool = True) -> str:
+        """Return the words for an outcome, a series or a formula."""
+        title = self.title_of_result(name, with_unit=with_unit)
+        if title is not None:
+            return title
+        meaning = self.meanings.of(name)
+        outcome = self.meanings.outcome(name)
+        words = f"{meaning.title}: {outcome.detail}" if outcome and outcome.detail else name
+        return _with_unit(in_words(words), meaning.unit if with_unit else "")
+
+
+def _with_unit(words: str, unit: str) -> str:
+    return f"{words} ({unit})" if unit else words
