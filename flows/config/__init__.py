@@ -18,7 +18,7 @@ and briefly tests the model (`sim_core.user_models`). `values.read_values` stops
    deal with keys and values that Hydra's grammar cannot express.
 2. `sweeps` expands the sweeps into one list of overrides for each combination.
 3. `hydra_config` lets Hydra merge the files (`search_path`, `project_files`) and the overrides.
-   `hydra_errors` and `quoting` explain Hydra's errors.
+   `study_model` lets a study name its model. `hydra_errors` and `quoting` explain Hydra's errors.
 4. `values` lets the model complete the merged values, and then validates them against the model's
    schema. Steps 3 and 4 are done for the shared configuration, and again for each combination of
    the sweep. Before validation, `offered_intervention` removes an intervention if only the model's

@@ -114,7 +114,7 @@ def _describe_hydra(error: Exception) -> str:
         key = unknown[1]
         hint = "quorumlab run --cfg job shows all keys"
         if key == "python":
-            hint = "--python is for a model of your own, so name that with --model"
+            hint = "--python is for a model of your own, so name that with --model, or with `model:` in the study"
         elif key.isidentifier() and files_of(key) and key not in known_keys():
             hint = did_you_mean([f"+{key}=NAME"])
         elif owners := owners_of(key):

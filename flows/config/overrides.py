@@ -208,9 +208,23 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
     if model is None or model in choices_of("model"):
         chosen = [] if model is None else [f"model={model}"]
         return [*chosen, f"python={quoted(str(interpreter(python)))}"] if python else chosen
+    settings = program_settings(model, python, "--model")
+    return ["model=external", *(f"{key}={quoted(value)}" for key, value in settings.items())]
+
+
+def program_settings(model: str, python: Path | None, source: str) -> dict[str, str]:
+    """Return the setting `program`, and `python` if one is given or a virtual environment is active.
+
+    `source` says where the user has named the model, for errors.
+
+    Raises:
+        ConfigurationError: the model's file does not exist.
+    """
+    if not model.strip():
+        raise ConfigurationError(f"{source} is empty. Name your model, as in FILE.py:NAME")
     if re.fullmatch(r"\S+\.ipynb:[\w.]+", model):
         raise ConfigurationError(
-            f"--model {model}: a class or function in a notebook cannot be named here. "
+            f"{source} {model}: a class or function in a notebook cannot be named here. "
             "Pass it in a cell of that notebook: quorumlab.run(model=NAME, parameters={...})"
         )
     parts = parts_of(model)
@@ -218,20 +232,19 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
     is_command = parts is None and "{" not in model and not (is_file and is_script(model))
     if is_command and shutil.which(shlex.split(model)[0]) is None and not _needs_a_shell(model):
         raise ConfigurationError(
-            f"--model {model}: {_describe_missing_program(model, is_file=is_file)}"
+            f"{source} {model}: {_describe_missing_program(model, is_file=is_file)}"
         )
     if parts is not None and parts[0].endswith(".py"):
         path = Path(parts[0]).absolute()
         if not path.is_file():
-            raise ConfigurationError(f"--model {model}: there is no file {path}")
+            raise ConfigurationError(f"{source} {model}: there is no file {path}")
         model = f"{path}:{parts[1]}"
     environment = os.environ.get("VIRTUAL_ENV") or os.environ.get("CONDA_PREFIX")
     if python is None and environment:
         python = Path(environment)
-    chosen = ["model=external", f"program={quoted(model)}"]
     if python is None:
-        return chosen
-    return [*chosen, f"python={quoted(str(interpreter(python)))}"]
+        return {"program": model}
+    return {"program": model, "python": str(interpreter(python))}
 
 
 def _needs_a_shell(command: str) -> bool:

@@ -29,6 +29,12 @@ from quorumlab.flows.config.search_path import (
     note_file,
     own_folders,
 )
+from quorumlab.flows.config.study_model import (
+    OPTION_PREFIX,
+    choosing_its_model,
+    names_a_model,
+    option_of,
+)
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.formulas import NEEDS_QUOTES, START
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
@@ -75,6 +81,8 @@ class ProjectSource(FileConfigSource):
         """Return whether the folder provides this configuration file."""
         name = config_path.removesuffix(".yaml")
         folder = Path(self.path)
+        if name.startswith(f"{OPTION_PREFIX}study/"):
+            return self.is_config(name.removeprefix(OPTION_PREFIX))
         if not super().is_config(config_path):
             return name == BASE
         if name != "config" or is_config_path(folder):
@@ -88,6 +96,9 @@ class ProjectSource(FileConfigSource):
             ConfigurationError: the file is not a YAML mapping, or is too large.
         """
         name = config_path.removesuffix(".yaml")
+        is_model_of_study = name.startswith(f"{OPTION_PREFIX}study/")
+        if is_model_of_study:
+            name = name.removeprefix(OPTION_PREFIX)
         file = Path(self.path, f"{name}.yaml")
         if name == BASE and not file.exists():
             return FileConfigSource("main", str(CONF)).load_config("config")
@@ -103,7 +114,14 @@ class ProjectSource(FileConfigSource):
             result.header["package"] = header[1]
         elif name.startswith("study/"):
             result.header["package"] = "_global_"
-        content = OmegaConf.to_container(result.config)
+        content: Any = OmegaConf.to_container(result.config)
+        if is_model_of_study:
+            option = OmegaConf.create(option_of(content, in_project(file)))
+            return ConfigResult(self.provider, source, option, {"package": "_global_"})
+        is_global_study = name.startswith("study/") and result.header["package"] == "_global_"
+        if is_global_study and names_a_model(content):
+            result.config = OmegaConf.create(choosing_its_model(content, name, in_project(file)))
+            content.setdefault("program", content["model"])  # so that its errors name this file
         if (
             name.startswith("model/")
             and name != "model/external"
@@ -192,7 +210,9 @@ def _keys_in(error: BaseException, file: ProjectFile) -> Iterable[str]:
         case ConfigurationError(code="unknown-parameter" | "misspelt-parameter"):
             return [error.key, *(f"parameters.{name}" for name in error.subjects)]
         case ConfigurationError(code="model-not-loaded"):
-            return ["program"] if file.values.get("program") in error.subjects else []
+            program = file.values.get("program")  # the error has its absolute path
+            is_named = any(f"/{each}".endswith(f"/{program}") for each in error.subjects)
+            return ["program"] if is_named else []
         case ConfigurationError():
             return [error.key.partition("=")[0]] if error.key else error.subjects
         case ValidationError():

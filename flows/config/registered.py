@@ -27,6 +27,7 @@ from quorumlab.flows.config.hydra_config import initialized, unresolved
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.own_models import registered_models as registered_models
 from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.search_path import CONF, files_of
 from quorumlab.flows.config.values import read_values
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
@@ -263,17 +264,25 @@ def _descriptions(
 
 
 def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:
-    """Check that the program of an experiment, if there is one, is registered in `conf/model`.
+    """Check that the program of an experiment, if there is one, is named by a model's file or a study.
 
     Raises:
-        ConfigurationError: the program is not registered.
+        ConfigurationError: neither `conf/model` nor `conf/study` names the program.
     """
+    studies = [name for name, file in files_of("study").items() if not file.is_relative_to(CONF)]
+    _expect_chosen_by([*_model_choices(), *(f"+study={name}" for name in studies)], config, points)
+
+
+def _expect_chosen_by(
+    choices: Sequence[str], config: ExperimentConfig, points: Iterable[Point]
+) -> None:
+    """Check that each program of an experiment is selected by one of these overrides."""
     if forbidden := {"program", "python", "code"} & config.optimise.factors.keys():
         raise ConfigurationError(
             f"{min(forbidden)} is chosen on the command line only", key="optimise.factors"
         )
     for program in set(map(_program, _settings(config, points))) - {(None, None)}:
-        if not any(_models_of(program)):
+        if not any(_choosing(program, choices)):
             raise ConfigurationError(
                 f"program={shown(program[0])} is not registered in conf/model: only the command line can "
                 "run it",
@@ -288,12 +297,13 @@ def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
         ConfigurationError: the configuration names a program, class or file that the project does
             not declare.
     """
-    refuse_unregistered(config, points)
+    choices = _model_choices()  # a form may set values only for a model that has a form
+    _expect_chosen_by(choices, config, points)
     all_settings = _settings(config, points)
     for program in set(map(_program, all_settings)) - {(None, None)}:
         models = [
-            registration([f"model={name}", f"workspace={config.workspace}"])
-            for name in _models_of(program)
+            registration([choice, f"workspace={config.workspace}"])
+            for choice in _choosing(program, choices)
         ]
         with planning_cache(config.workspace):
             for settings in (
@@ -377,15 +387,19 @@ def _program(settings: Mapping[str, Any]) -> tuple[str | None, str | None]:
     return settings.get("program"), settings.get("python")
 
 
-def _models_of(program: tuple[str | None, str | None]) -> Iterator[str]:
-    """Yield the names under which a program and its interpreter are registered."""
-    for name in registered_models():
+def _model_choices() -> list[str]:
+    return [f"model={name}" for name in registered_models()]
+
+
+def _choosing(program: tuple[str | None, str | None], choices: Iterable[str]) -> Iterator[str]:
+    """Yield those of the overrides that select a program and its interpreter."""
+    for choice in choices:
         try:
-            with initialized([f"model={name}"], "config") as (checked, _):
+            with initialized([choice], "config") as (checked, _):
                 values, _ = read_values("config", checked)
         except ConfigurationError as error:
-            # An error in one model's file must not keep the other models from being checked.
+            # An error in one file must not keep the other files from being checked.
             LOG.warning("%s", error)
             continue
         if _program(values) == program:
-            yield name
+            yield choice

@@ -212,8 +212,8 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             raise ConfigurationError(
                 "the built-in model has no such key",
                 key=key,
-                advice="To name your model in this file, add the line "
-                "`defaults: [{override /model: external}]` above it",
+                advice="To name your model in a study, write `model:` in place of `program:`. "
+                "In another file, add the line `defaults: [{override /model: external}]`",
             )
         elif files_read():
             expect_known("key", [key], known, key)
