@@ -18,6 +18,7 @@ import json
 import os
 import subprocess
 import time
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import lru_cache
@@ -79,7 +80,8 @@ def code_cells(notebook: bytes) -> list[str]:
 @lru_cache(maxsize=MAX_FILES)
 def _meaning_of_code(content: bytes) -> str:
     try:
-        return content_hash(meaning(importlib.util.decode_source(content), keep_errors=True))
+        with warnings.catch_warnings(action="ignore"):  # the model may never import this file
+            return content_hash(meaning(importlib.util.decode_source(content), keep_errors=True))
     except (SyntaxError, ValueError, RecursionError):  # a draft, or code for a newer Python
         return hashlib.sha256(content).hexdigest()
 
