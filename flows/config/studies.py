@@ -8,7 +8,8 @@ An experiment has its other settings only once, so they are merged:
 
 - Every point gets the largest number of replicates that a study asks for.
 - The baseline is that of the first study that names one.
-- A figure shows the points of its own study, unless all studies have that figure.
+- A figure shows the points of its own study, unless all studies have that figure. A figure's
+  function gets the whole experiment.
 - The settings in `MUST_AGREE` would change the results of the other studies, so they must be equal.
 - So must `simulation.steps`, unless it follows from a parameter, which is then a factor of the experiment.
 - Any other setting, such as an outcome, is taken from the study that sets it.
@@ -164,16 +165,20 @@ def _design(studies: Mapping[str, Study]) -> Values:
 
 
 def _figures(studies: Mapping[str, Study]) -> Values:
-    figures = {}
+    figures: Values = {}
     for name, study in studies.items():
         for title, figure in study.config.named_figures.items():
             others = [other.config.named_figures.get(title) for other in studies.values()]
+            is_unique = sum(other is not None for other in others) == 1
+            if isinstance(figure, str):  # a function chooses its points itself
+                is_agreed = all(other in (None, figure) for other in others)
+                figures[title if is_agreed else _within(name, title)] = figure
+                continue
             values = figure.model_dump(mode="json", exclude_defaults=True)
             parts = conditions_of(figure.where).get(PART)
             if parts is None and all(other == figure for other in others):
                 figures[title] = values
                 continue
-            is_unique = sum(other is not None for other in others) == 1
             where = figure.where | {PART: [_within(name, part) for part in parts or [""]]}
             figures[title if is_unique else _within(name, title)] = values | {"where": where}
     return figures
