@@ -36,6 +36,7 @@ from quorumlab.flows.config.hydra_config import (
 )
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.labels import label_of
+from quorumlab.flows.config.models import expect_stepped_alike
 from quorumlab.flows.config.offered_intervention import say_if_only_offered
 from quorumlab.flows.config.overrides import as_name, for_hydra, override_value, refuse_hostile
 from quorumlab.flows.config.points import (
@@ -135,6 +136,7 @@ def compose_experiment(
         config = config.model_copy(update=workspace)
         config = with_table_of_draws(config, [point.settings for point in all_points] or [{}])
         config = with_observations(config, all_points)
+        expect_stepped_alike(config, all_points)
         _warn_of_drawn(config, overrides)
         say_if_only_offered(config, all_points)
         check_variables(config, all_points, unresolved(config_name, first).values)

@@ -22,8 +22,6 @@ from quorumlab.sim_core.user_models.model_process.calling.reporters import KEY
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 
 WITHOUT_REPORTERS = {
-    "script": "Name its variables with collect.attributes=[VARIABLE,...], or one of its functions or "
-    "classes with --model FILE.py:NAME",
     "command": "Read its output with collect.file or collect.patterns",
     "program": "Add the numbers to the program's JSON answers",
 }
@@ -53,14 +51,14 @@ def with_relative_reporters(values: dict[str, Any]) -> dict[str, Any]:
 
 
 def expect_python_object(settings: ExternalSettings, kind: Kind) -> None:
-    """Check that a model with reporters is a function or a class.
+    """Check that a model with reporters runs in Python.
 
     Raises:
         ConfigurationError: it is not.
     """
     if settings.collect.reporters is not None and kind in WITHOUT_REPORTERS:
         raise ConfigurationError(
-            f"reporters need a function or a class, but {name_of(settings.program)} is a {kind}",
+            f"reporters need a function, a class or a Python script, but {name_of(settings.program)} is a {kind}",
             key=KEY,
             advice=WITHOUT_REPORTERS[kind],
         )

@@ -31,6 +31,7 @@ from quorumlab.sim_core.user_models.model_process.calling.arguments import with_
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
+from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.parameters import LITERAL, with_literals
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
 
@@ -137,6 +138,8 @@ def prepared_request(
         "known": None if binding.kind == "script" else loaded.description.get("known"),
     }
     _put_seeds_into_literals(request)
+    if settings.collect.reporters is not None:
+        request["recorded"] = _with_seeds(settings.parameters, seeds)
     step = settings.intervention.get(STEP)
     if step is not None:
         function = settings.intervention.get(APPLY)
@@ -150,6 +153,13 @@ def prepared_request(
         request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
         request["constants"] = [*settings.parameters, *seeds]
     return request
+
+
+def _with_seeds(parameters: Values, seeds: dict[str, tuple[str, int]]) -> Values:
+    """Return parameters with the seeds, apart from those inside an object that is made of a string."""
+    strings = {name for name, value in parameters.items() if isinstance(value, str)}
+    places = [path for path in seeds if path.partition(".")[0] not in strings]
+    return with_values(parameters, {path: seeds[path][1] for path in places})
 
 
 def _put_seeds_into_literals(request: Request) -> None:

@@ -73,13 +73,14 @@ class CollectSection(Frozen):
     reporters: Added[str | None] = None
     """A Python file whose public functions each give a metric, under the function's name. They get
     the model after each step, or after the call that runs it. For a model that is a function, they
-    get its return value."""
+    get its return value, and for a script, its module. A further argument gets the parameter of that
+    name."""
     names: list[str] = Field(default_factory=list)
     """The names for the values of a tuple that the model returns, or for the columns of a table
     without a header."""
     file: str | None = None
-    """The CSV or JSON file to which each run writes its results. Use `*` and `**` for the parts of
-    its path that vary."""
+    """The CSV, JSON or Parquet file to which each run writes its results. Use `*` and `**` for the
+    parts of its path that vary."""
     patterns: Added[dict[str, Annotated[str, AfterValidator(_with_one_group)]]] = Field({})
     """For each metric, a regular expression that finds its value in the text that the model prints,
     or in `file`. Put one pair of parentheses around the number."""
@@ -117,8 +118,8 @@ class ExternalSettings(ModelSettings):
     program if it answers a request."""
     python: str | None = None
     """The Python interpreter that has the model's dependencies. With null, the model runs in
-    quorumlab's own interpreter. `--model` sets this key to the interpreter of the active virtual
-    environment."""
+    quorumlab's own interpreter. With `--model`, or `model:` in a study, the default is the
+    interpreter of the active virtual environment."""
     parameters: Annotated[dict[str, JsonValue], WrapValidator(_allowing_infinity)] = Field(
         default_factory=dict
     )

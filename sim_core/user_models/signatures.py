@@ -40,7 +40,8 @@ def signature_of(description: Description, kind: str, method: str, files: Edited
     elif kind in ("program", "script"):
         own = {"takes_any": kind == "program"}
     else:
-        own = description["signatures"]["step" if kind == "steps" else method]
+        is_stepped_class = kind == "steps" and description["form"] == "class"
+        own = description["signatures"]["step" if is_stepped_class else method]
     if not files.names:
         return own
     found = {**own, "of_files": files.names - set(names_of(own))}

@@ -8,6 +8,8 @@
    `step()` and shows where a step's values are: it is a Mesa model, or has `metrics()` or a collector.
    If it does not, a method such as `run()` is called (`RUN_METHODS` in
    `model_process/calling/facts.py`). A class that has no such method is stepped after all.
+   If the user asks a function for several steps, the model that it returns is stepped. Nothing else
+   can decide that, because a function may just as well return a model that has finished its run.
 2. The parameters that take seeds (`seeds.py`).
 3. The number of steps (`_steps`), and which generators need seeds of their own (`_seeding`).
 4. For a class that is stepped, what ends a run and when its values are read (`_of_steps`).
@@ -25,7 +27,7 @@ Step 4 needs the trial of the model, because the source does not tell two things
   change before the collection and others after it, the table is taken as the model has made it.
 
 One trial serves all experiments of a version. A trial for each point could double the cost of a sweep.
-A function gets none, because it would take a whole run.
+A function gets one only if it is stepped, because it would otherwise take a whole run.
 
 If you change a guess, you must add a name to `corrections` for the models that it affects. Their runs then
 get new keys, and the stored runs of all other models are still reused.
@@ -39,6 +41,7 @@ from typing import Any
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.attribute_advice import attribute_advice
 from quorumlab.sim_core.user_models.binding import (
     FURTHER_PLACES,
     Binding,
@@ -50,8 +53,10 @@ from quorumlab.sim_core.user_models.binding import (
 from quorumlab.sim_core.user_models.binding_words import own_way_advice
 from quorumlab.sim_core.user_models.detection.seeds import SeedGuess
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.model_process.calling.adapters import NOT_STEPPED
 from quorumlab.sim_core.user_models.model_process.messages import Description
 from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.model_process.reading.parquet import PARQUET_SUFFIXES
 from quorumlab.sim_core.user_models.parameters import recorded
 from quorumlab.sim_core.user_models.pool import described
 from quorumlab.sim_core.user_models.reporters import expect_python_object
@@ -86,11 +91,15 @@ def detected(
     """
     description = described(loaded)
     kind, method, trial = _way_of(settings, loaded, experiment)
+    if kind == "function" and has_steps and settings.simulation.steps > 1:
+        kind = "steps"
     expect_python_object(settings, kind)
+    _expect_parquet_reader(settings, description)
     signature = loaded.signature_as(settings, kind, method)
     seeds = SeedGuess(settings, kind, signature, description.get("seed_words", []))
     seed_names = [*filter(None, [seeds.first]), *seeds.further]
     way_out = _other_method(settings, description, method)
+    way_out = way_out or attribute_advice(settings, description, signature, method)
     parameters = recorded(settings, signature, kind, seed_names, way_out)
     has_design = (experiment.get("design") or {}).get("kind", "none") != "none"
     steps = _steps(settings, parameters, kind, method, has_steps=has_steps, has_design=has_design)
@@ -260,9 +269,14 @@ def _of_steps(
     guesses_stop = settings.stop_when is None
     guesses_reading = may_collect and settings.collect.again is None
     trial = None
-    if guesses_reading or (guesses_stop and "running" in description["words"]):
+    is_built = description["form"] == "function"
+    if is_built or guesses_reading or (guesses_stop and "running" in description["words"]):
         trial = trial_of(settings, loaded, binding, experiment)
     seen = trial or FirstLook()
+    if seen.failure and seen.failure.startswith(NOT_STEPPED):
+        raise ConfigurationError(seen.failure.removeprefix(NOT_STEPPED), key="simulation.steps")
+    if is_built and seen.source == "metrics":  # as for a class that has this method
+        guesses_reading = False
     by_default = "not running" if description["is_mesa"] else None
     stop_when = {"boolean": "not running", "other": "never", None: by_default}[seen.running]
     read_again: tuple[str, ...] = ()
@@ -281,7 +295,7 @@ def _of_steps(
         "arrays": _may_name_arrays(settings, loaded),
     }
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
-    runs = [name for name in description["signatures"] if name != "step"]
+    runs = [name for name in description["signatures"] if name not in ("", "step")]
     own_way = None if description["named_method"] else next(iter(runs), None)
     doubts = [
         Doubt(
@@ -335,6 +349,22 @@ def _expect_callable_step(settings: ExternalSettings, description: Description) 
         raise ConfigurationError(
             f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
             "calls it without arguments. Move these parameters to __init__"
+        )
+
+
+def _expect_parquet_reader(settings: ExternalSettings, description: Description) -> None:
+    collect = settings.collect
+    if not (collect.file and collect.file.lower().endswith(PARQUET_SUFFIXES)):
+        return
+    if collect.patterns:
+        raise ConfigurationError(
+            "patterns cannot search a Parquet file. Remove this setting", key="collect.patterns"
+        )
+    if not description["can_read_parquet"]:
+        raise ConfigurationError(
+            f"a Parquet file is read by the model's Python, {settings.python}, which lacks PyArrow",
+            key="collect.file",
+            advice="Install pyarrow there, or let the model write a CSV file",
         )
 
 
@@ -396,5 +426,6 @@ def _expect_no_step_settings(settings: ExternalSettings) -> None:
         if value is not None:
             raise ConfigurationError(
                 f"{key} is for a class that is run by step(), but {name_of(settings.program)} is "
-                "not run that way. Remove this setting"
+                "not run that way. Remove this setting. To step the model that a function returns, "
+                "set simulation.steps"
             )

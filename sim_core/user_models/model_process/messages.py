@@ -43,6 +43,7 @@ class Request(TypedDict, total=False):
     binding: Values  # how the model is called and read
     known: Any  # from the description, for a new interpreter
     parameters: Values
+    recorded: Values  # for reporters: all parameters with their plain defaults, and the seeds
     classes: Values
     steps: int
     collect: Values
@@ -141,6 +142,8 @@ class Description(TypedDict, total=False):
     obstacle_to_fork: str | None
     is_fork_unchecked: bool  # the system does not show all obstacles
     starts_slowly: bool
+    can_read_parquet: bool
+    wrapper: dict[str, str]  # the `file` of a wrapper, and the `module` and `name` that it imports
     # Of a class
     named_method: str
     has_own_step: bool

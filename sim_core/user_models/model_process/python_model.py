@@ -34,6 +34,7 @@ import time
 import traceback
 from collections import deque
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -149,6 +150,7 @@ class PythonModel:
             "obstacle_to_fork": obstacle,
             "is_fork_unchecked": not forking.has_proc(),
             "starts_slowly": bool(obstacle) or not is_shared or "numba" in sys.modules,
+            "wrapper": self._place_of_wrapper(),
             "docstrings": docstrings_of(factory, *facts["signatures"]),
             "words": words_in(trees),
             "seed_words": names_used_as_seeds(trees),
@@ -208,6 +210,7 @@ class PythonModel:
         adapter = self._prepare(request)
         if places := request["classes"]:
             request = request | {"classes": {name: self._find(at) for name, at in places.items()}}
+        adapter.passed.clear()
         if task == "spell":
             yield {"done": True, "found": self._spell(adapter, request)}
             return
@@ -244,13 +247,14 @@ class PythonModel:
             elif task == "sample":
                 yield sample_tables(stepper, request["steps"]) | {"done": True}
             else:
-                stepper.reporters = self._reporters(request)
+                stepper.reporters = self._reporters(adapter, request)
+                stepper.reporters.take_parameters(partial(adapter.value_of, request=request))
                 yield run_own_way(stepper, request["own_way"]) | {"done": True}
         except BadReporter:
             raise
         except Exception as error:
             named = getattr(sys.modules[self.module_name], self.name.partition(".")[0])
-            file = os.path.relpath(Path(self.import_root, "wrapper.py"), self.folder)
+            file = self._place_of_wrapper()["file"]
             may_be_of_a_type = isinstance(
                 error, (TypeError, LookupError, AttributeError, ValueError)
             )
@@ -266,10 +270,8 @@ class PythonModel:
         printed_from = os.fstat(PRINTED).st_size
         file = ResultFile.of(collect)
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
-        reporters = self._reporters(request)
-        started = adapter.start(given, request)
+        started, reporters = self._start(adapter, given, request)
         if isinstance(started, Stepper):
-            started.reporters = reporters
             change = self._intervention(request)
             yield from gathered(run_steps(started, request, self.module_name, change))
             if started.changed is not None:
@@ -316,11 +318,23 @@ class PythonModel:
             report.warn(warning)
         yield {**report.done(metrics), **end, "mesa_seed": self.seeds.of_mesa}
 
-    def _reporters(self, request: Request) -> Reporters:
+    def _start(
+        self, adapter: Function, given: Values, request: Request
+    ) -> tuple[Stepper | Finished, Reporters]:
+        """Start the model, and return it with reporters that know its parameters."""
+        reporters = self._reporters(adapter, request)
+        started = adapter.start(given, request)
+        reporters.take_parameters(partial(adapter.value_of, request=request))
+        if isinstance(started, Stepper):
+            started.reporters = reporters
+        return started, reporters
+
+    def _reporters(self, adapter: Function, request: Request) -> Reporters:
         """Import the reporters. With `isolation=none`, they must not remember the previous run."""
         for name in self._modules_of_reporters.difference(request["known"]["own"]):
             forget(name)
-        reporters = Reporters.load(request["collect"].get("reporters"), str(self.folder))
+        file = request["collect"].get("reporters")
+        reporters = Reporters.load(file, str(self.folder), adapter.parameter_names(request))
         self._modules_of_reporters = {each.__module__ for each in reporters.functions.values()}
         return reporters
 
@@ -346,19 +360,17 @@ class PythonModel:
         """Run the model with the reporters that the request has `called`, and describe its end."""
         from .trials.reporters import state_at_end, take_steps  # only this task needs them
 
-        reporters = self._reporters(request)
+        started, reporters = self._start(adapter, given, request)
         called = reporters.only(request["called"])
-        started = adapter.start(given, request)
         own: object
         if isinstance(started, Stepper):
-            started.reporters = reporters
             own = take_steps(started, called, request["steps"], self._intervention(request))
         else:
             started = _readable_twice(started)
             called.call(*_subjects_of(started))
             report = Report()
             own = _results_of_call(started, adapter, request, report)[1], report.series
-        return state_at_end(_subjects_of(started), own, reporters.file, str(self.folder))
+        return state_at_end(_subjects_of(started), own, reporters, str(self.folder))
 
     def _spell(self, adapter: Function, request: Request) -> Values:
         """Return what a plain script needs to import the model and to call it."""
@@ -384,6 +396,10 @@ class PythonModel:
             code["run"] = adapter.run(
                 Code(f"model.{adapter.method}"), given, request, speller.make
             ).text
+        reporters = self._reporters(adapter, request)
+        reporters.take_parameters(partial(adapter.value_of, request=request))
+        if reporters.parameters:
+            code["for_reporters"] = speller.text(reporters.parameters)
         is_file = self.location.endswith(".py")
         later = [Path(self.location).absolute().parent, self.folder] if is_file else []
         root = Path(self.import_root)
@@ -413,6 +429,11 @@ class PythonModel:
             raise error
         raise Unusable(self._wrapper(f"TypeError: {error}")) from error
 
+    def _place_of_wrapper(self) -> dict[str, str]:
+        """Return a file that can import the model, and the module and name that it imports."""
+        file = os.path.relpath(Path(self.import_root, "wrapper.py"), self.folder)
+        return {"file": file, "module": self.module_name, "name": self.name.partition(".")[0]}
+
     def _wrapper(self, reason: str) -> str:
         name = self.name.split(".")[0]
         module = sys.modules[self.module_name]
@@ -421,12 +442,9 @@ class PythonModel:
         needed = found["needed"]
         defaults = found["parameters"]
         arguments = ", ".join(f"{each}={each}" for each in (*needed, *defaults))
-        root = Path(sys.path[0])
         return WRAPPER.format(
+            **self._place_of_wrapper(),
             reason=reason,
-            file=os.path.relpath(root / "wrapper.py", self.folder),
-            module=self.module_name,
-            name=name,
             signature=", ".join([*needed, *(f"{k}={v!r}" for k, v in defaults.items())]),
             arguments=f"({arguments})" if callable(named) else "",
             function="wrapped" if name == "run" else "run",

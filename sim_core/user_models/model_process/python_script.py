@@ -4,9 +4,9 @@ A script has no parameters, so quorumlab edits its constants in the private copy
 `BEDS = 10` becomes `BEDS = 12`. `describe` finds those constants without running the script
 (`calling/constants.py`), and imports the libraries at its top, so that forks have them.
 
-The results are the variables in `collect.attributes` and the file in `collect.file`. Without these,
-they are what the script prints, and as a last resort the numbers that it has computed at its top
-level.
+The results are the variables in `collect.attributes` and the file in `collect.file`, and what the
+functions of `collect.reporters` return for the finished script. Without these, they are what the
+script prints, and as a last resort the numbers that it has computed at its top level.
 """
 
 from __future__ import annotations
@@ -24,9 +24,11 @@ from contextlib import suppress
 from pathlib import Path
 
 from . import forking
+from .calling.arguments import EMPTY, converted
 from .calling.constants import find_constants
 from .calling.loading import forget, is_own_module
 from .calling.notebooks import python_of
+from .calling.reporters import Reporters
 from .calling.seeds import Seeds
 from .ending import flush_files
 from .libraries import library_versions, may_use_numpy
@@ -80,7 +82,7 @@ class PythonScript:
         }
 
     def execute(self, request: Request) -> Iterator[Response]:
-        """Run the script and yield its metrics.
+        """Run the script and yield its metrics, or the answer to a task that checks its reporters.
 
         Raises:
             Unusable: it reported no number.
@@ -90,20 +92,36 @@ class PythonScript:
         os.chdir(self.folder)
         file = ResultFile.of(collect)
         printed_from = os.fstat(PRINTED).st_size
+        if request["task"] == "short_run":  # a script may take longer than the trial waits
+            self._put_on_path()
+            self._reporters(request)
         self.seeds.start(request)
         module = self._run(request["notebook"])
         _wait_for_threads()
         if request["isolation"] != "none":  # or the handlers of libraries would end later runs too
             atexit._run_exitfuncs()  # noqa: SLF001
         flush_files()
+        reporters = self._reporters(request)  # only now, to share the script's imports
         metrics = report.flatten(named_attributes(module, collect["attributes"]), has_series=True)
         if file is not None:
             metrics.update(report.flatten(file.read(report), has_series=True))
-        elif not metrics or collect["patterns"]:
+        elif not (metrics or reporters) or collect["patterns"]:
             printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
             metrics.update(report.flatten(printed, has_series=True))
+        if request["task"] == "reporters":
+            from .trials.reporters import state_at_end  # only this task needs it
+
+            reporters.only(request["called"]).call(module)
+            state = state_at_end([module], metrics, reporters, str(self.folder))
+            yield {"done": True, "found": state}
+            return
         source = None
-        if not metrics and file is None:
+        if reporters:
+            reporters.call(module)
+            metrics = reporters.added_to(metrics, report, list(report.categories), is_call=True)
+            if not (metrics or report.counters.at_end):
+                raise reporters.without_number(report)
+        elif not metrics and file is None:
             computed = _computed_numbers(module, request["constants"])
             advice = _about_dictionaries(module)
             if computed:
@@ -118,9 +136,18 @@ class PythonScript:
                 "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "
                 "its functions or classes, use --model FILE.py:NAME"
             )
+        if request["task"] == "short_run":
+            yield {"done": True, "found": dict.fromkeys(metrics)}
+            return
         for warning in self.seeds.warnings():
             report.warn(warning)
         yield report.done(metrics) | {"source": source, "mesa_seed": self.seeds.of_mesa}
+
+    def _reporters(self, request: Request) -> Reporters:
+        recorded = request.get("recorded", {})
+        reporters = Reporters.load(request["collect"].get("reporters"), str(self.folder), recorded)
+        reporters.take_parameters(lambda name: converted(recorded[name], EMPTY))
+        return reporters
 
     def _put_on_path(self) -> None:
         if str(self.file.parent) not in sys.path[:1]:

@@ -12,6 +12,7 @@ from .late_imports import LateImports
 from .messages import Description, Request, Response
 from .protocol import Unusable
 from .python_model import PythonModel
+from .reading.parquet import can_read_parquet
 from .trials.by_hand import run_script
 from .trials.trial import protect_shared_files
 
@@ -60,6 +61,9 @@ class Target:
 
     def describe(self) -> Description:
         """Return the facts from which quorumlab chooses the binding."""
+        return self._describe_model() | {"can_read_parquet": can_read_parquet()}
+
+    def _describe_model(self) -> Description:
         if isinstance(self.python, PythonModel):
             return self.python.describe()
         if self.python is None:

@@ -35,6 +35,7 @@ from quorumlab.sim_core.user_models.model_process.calling import (
 )
 from quorumlab.sim_core.user_models.model_process.reading import (
     cell_rules,
+    parquet,
     report,
     tables,
     text,
@@ -61,6 +62,7 @@ MODULES = (
     units,
     cell_rules,
     tables,
+    parquet,
     text,
     report,
     protocol,

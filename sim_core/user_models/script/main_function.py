@@ -27,6 +27,7 @@ from dataclasses import dataclass
 
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.model_process.calling.arguments import EMPTY, converted
 from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
 from quorumlab.sim_core.user_models.model_process.calling.seeds import PLAIN
 from quorumlab.sim_core.user_models.model_process.commands import command_of
@@ -94,12 +95,20 @@ class MainFunction:
             yield from self._seed_mesa()
         elif self.settings.python:
             yield "use_this_python()"
-        if reporters:
-            yield f"reporters = reporters_in({reporters!r}, start_folder)"
+        if binding_of(self.settings).kind != "script":
+            yield from self._load_reporters(self.spelled.get("for_reporters"))
         file = self.settings.collect.file
         if file:  # the run's file is the one that is new or changed afterwards
             yield f"pattern = os.path.join(glob.escape(os.getcwd()), {file!r})"
             yield "before = files_like(pattern)"
+
+    def _load_reporters(self, parameters: str | None) -> Lines:
+        """Yield the lines that import the reporters, and give them this dictionary of parameters."""
+        file = self.settings.collect.reporters
+        if file:
+            yield f"reporters = reporters_in({file!r}, start_folder)"
+        if file and parameters:
+            yield f"reporters = with_parameters(reporters, {parameters})"
 
     def _load_and_seed(self) -> Lines:
         """Yield the lines that import the model and seed the global generators."""
@@ -196,7 +205,9 @@ class MainFunction:
         yield "with capturing() as printed:"
         yield "    model = " + call_text("run_as_main", *arguments)
         places = self._attributes("model")
-        if (not places or collect.patterns) and not collect.file:
+        yield from self._load_reporters(as_literal(converted(self.request.get("recorded"), EMPTY)))
+        yield from self._call_reporters("model")
+        if (not (places or collect.reporters) or collect.patterns) and not collect.file:
             places.append("model" if self.found.source == "held" else self._in_text("printed[0]"))
         yield from self._report(places)
 

@@ -61,6 +61,8 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
         if binding.method and "step" in loaded.description["signatures"]:
             owner = name.removesuffix(f".{binding.method}")
             advice = f"To call its step() in place of {binding.method}(), use --model {owner}.step"
+        elif binding.kind == "function":
+            advice += ". If the function returns a model with step(), set simulation.steps"
         raise ConfigurationError(
             f"quorumlab does not step {name}, so it cannot change the model during a run. {advice}",
             key=SECTION,

@@ -6,6 +6,7 @@ The binding's `kind` chooses the adapter (`adapter_for`). By hand, each would be
     hydra       HydraApp    python app.py beds=12
     method      Method      result = Ward(beds=12).run(days=30)
     steps       Steps       model = Ward(beds=12), and then model.step() again and again
+    steps       Builder     model = make_ward(beds=12), and then the same
     agentpy     AgentPy     model = Ward({"beds": 12, "steps": 30}), stepped as its run() does
 
 `signature` describes the parameters before any run. `start` begins a run, and returns `Finished`
@@ -18,6 +19,7 @@ constructs the model with the same arguments as the run itself.
 
 from __future__ import annotations
 
+import dataclasses
 import dis
 import inspect
 import sys
@@ -28,15 +30,17 @@ from typing import Any, NamedTuple
 
 from ..hooks import is_from
 from ..messages import Request
-from ..protocol import Values
+from ..protocol import Unusable, Values
+from ..reading.attributes import optional
 from ..reading.mesa_names import private
 from . import arguments
 from .agentpy_stepping import AgentPyStepper, reporters_of
 from .arguments import (
     EMPTY,
+    LAZY_ANNOTATIONS,
     Make,
+    Parameters,
     arguments_for,
-    call,
     class_of,
     converted,
     make_object,
@@ -46,6 +50,10 @@ from .hydra_app import describe_app, overrides_of, run_app
 from .loading import find
 from .source import names_in, returned_names
 from .stepping import Stepper
+
+NOT_STEPPED = "simulation.steps: "
+"""The start of the error for a function that returns nothing that can be stepped."""
+OBJECT_NAMES = ("self", "this")
 
 
 class Finished(NamedTuple):
@@ -61,6 +69,8 @@ class Function:
     def __init__(self, factory: Any) -> None:
         self.factory = factory
         self.parameters = parameters_of(factory)
+        self.passed: Values = {}
+        """The arguments of the present run, as the model has got them."""
 
     def signature(self) -> Values:
         """Return the parameters, and the `names` of the parts of a returned tuple."""
@@ -69,11 +79,67 @@ class Function:
 
     def make(self, given: Values, request: Request, make: Make = make_object) -> Any:
         """Call the function or class. Another `make` writes the call down instead."""
-        return call(self.factory, self.parameters, given, request["classes"], make)
+        return self._call(self.factory, self.parameters, given, request, make)
+
+    def _call(
+        self, factory: Any, parameters: Parameters, given: Values, request: Request, make: Make
+    ) -> Any:
+        positional, keywords = self._arguments(parameters, given, request, make)
+        return make(factory, *positional, **keywords)
+
+    def _arguments(
+        self, parameters: Parameters, given: Values, request: Request, make: Make
+    ) -> tuple[list[Any], Values]:
+        positional, keywords = arguments_for(parameters, given, request["classes"], make)
+        self.passed.update(zip(parameters, positional))
+        self.passed.update(keywords)
+        return positional, keywords
+
+    def parameter_names(self, request: Request) -> set[str]:
+        """Return the names for which `value_of` has a value."""
+        defaults = [name for name, each in self.parameters.items() if each.default is not EMPTY]
+        return {*defaults, *request.get("recorded", ())}
+
+    def value_of(self, name: str, request: Request) -> Any:
+        """Return the value that a parameter has in the run that has just started."""
+        if name in self.passed:
+            return self.passed[name]
+        recorded = request.get("recorded", {})
+        default = self.parameters[name].default if name in self.parameters else EMPTY
+        if default is EMPTY:  # the value is in a file or in one dictionary of all parameters
+            return converted(recorded[name], EMPTY)
+        if isinstance(default, dataclasses.Field) and callable(default.default_factory):
+            return default.default_factory()
+        return default
 
     def start(self, given: Values, request: Request) -> Stepper | Finished:
         """Run the model, or return it ready for its first step."""
         return Finished(self.make(given, request))
+
+
+class Builder(Function):
+    """A function that builds and returns a model with `step()`."""
+
+    def start(self, given: Values, request: Request) -> Stepper:
+        """Return the model ready for its first step.
+
+        Raises:
+            Unusable: the function has returned something else.
+        """
+        model = self.make(given, request)
+        kind = type(model)
+        if is_from(kind, "agentpy"):  # its step() alone would skip setup() and update()
+            raise Unusable(
+                f"{NOT_STEPPED}the function returns an AgentPy model, which only its run() can step. "
+                "Name the model's class, or remove this setting and return model.run()"
+            )
+        if inspect.isclass(model) or not callable(optional(model, "step", None)):
+            raise Unusable(
+                f"{NOT_STEPPED}the function is not run step by step, because it returns an object of "
+                f"type {kind.__name__}, not a model with step(). Remove this setting, and set the "
+                "length of a run through the function's own parameters"
+            )
+        return Stepper(model, request, self.parameters)
 
 
 class HydraApp(Function):
@@ -99,31 +165,32 @@ class Method(Function):
         super().__init__(factory)
         self.method = method
         self.function = getattr(factory, method)
-        if inspect.isfunction(inspect.getattr_static(factory, method)):
+        if _binds_to_objects(factory, method):
             self.function = types.MethodType(self.function, factory)
         self.of_class = self.parameters
         self.of_method = parameters_of(self.function)
         self.parameters = {**self.of_method, **self.of_class}
 
     def signature(self) -> Values:
-        """Return the parameters of constructor and method, and those `of_method` alone."""
+        """Return the parameters of constructor and method, those `of_method`, and the names `of_class`."""
         found = super().signature()
         for name in self.of_class.keys() & self.of_method.keys() & found["parameters"].keys():
             del found["parameters"][name]  # it has two defaults
             found["others"].append(name)
         found["others"] += arguments.inherited_by(self.factory)
         own = arguments.describe(self.of_method)
-        return dict(found, names=returned_names(self.function), of_method=own)
+        names = returned_names(self.function)
+        return dict(found, names=names, of_method=own, of_class=list(self.of_class))
 
     def make(self, given: Values, request: Request, make: Make = make_object) -> Any:
         """Make the model."""
-        return call(self.factory, self.of_class, self._for_class(given), request["classes"], make)
+        return self._call(self.factory, self.of_class, self._for_class(given), request, make)
 
     def run(self, method: Any, given: Values, request: Request, make: Make = make_object) -> Any:
         """Call a model's method with its share of the parameters."""
         first = self._for_class(given)
         second = {k: v for k, v in given.items() if k in self.of_method or k not in first}
-        return call(method, self.of_method, second, request["classes"], make)
+        return self._call(method, self.of_method, second, request, make)
 
     def start(self, given: Values, request: Request) -> Finished:
         """Make the model and run it."""
@@ -176,7 +243,7 @@ class Steps(Function):
     def step_caller(self, given: Values, request: Request, make: Make = make_object) -> Any:
         """Return a function that calls a model's `step()` with its share of the parameters."""
         own = {name: given[name] for name in self.of_step}
-        positional, keywords = arguments_for(self.of_step, own, request["classes"], make)
+        positional, keywords = self._arguments(self.of_step, own, request, make)
         return make(methodcaller, "step", *positional, **keywords)
 
     def new_simulator(self, make: Make = make_object) -> Any:
@@ -193,14 +260,13 @@ class Steps(Function):
     ) -> Any:
         """Make the model, with the scenario that Mesa would give it."""
         given = {k: v for k, v in given.items() if k in self.parameters or k not in self.of_step}
-        classes = request["classes"]
         if self.scenario is not None:
             values = {name: given.pop(name) for name in list(given) if name not in self.of_class}
             values = {**self._preset, **values}
-            given["scenario"] = call(self.scenario, self.parameters, values, classes, make)
+            given["scenario"] = self._call(self.scenario, self.parameters, values, request, make)
         if simulator is not None:
             given["simulator"] = simulator
-        return call(self.factory, self.of_class, given, classes, make)
+        return self._call(self.factory, self.of_class, given, request, make)
 
     def start(self, given: Values, request: Request) -> Stepper:
         """Return the model ready for its first step."""
@@ -273,14 +339,42 @@ def named_in(module: Any, name: str) -> tuple[Any, str]:
     """Return the function or class with a name in a module, and the method if the name has one."""
     found = find(module, name)
     owner, _, method = name.rpartition(".")
-    if owner and inspect.isfunction(found) and "self" in parameters_of(found):
+    if owner and _needs_an_object(find(module, owner), method):
         return find(module, owner), method
     return found, ""
+
+
+def _binds_to_objects(owner: type, name: str) -> bool:
+    """Return whether `Owner().name` passes the object, as a method does, also behind a decorator."""
+    member = inspect.getattr_static(owner, name, None)
+    return hasattr(type(member), "__get__") and not isinstance(member, (staticmethod, classmethod))
+
+
+def _needs_an_object(owner: Any, name: str) -> bool:
+    """Return whether the first argument of `Owner.name` is an object of that class.
+
+    A class without a constructor may only group functions, which are called as `Models.queue(0.8)`.
+    """
+    if not inspect.isclass(owner) or not _binds_to_objects(owner, name):
+        return False
+    member = getattr(owner, name)
+    if not callable(member):  # a property
+        return False
+    try:
+        first = next(iter(inspect.signature(member, **LAZY_ANNOTATIONS).parameters.values()), None)
+    except ValueError:  # compiled code
+        return True
+    if first is None or first.kind in (first.KEYWORD_ONLY, first.VAR_KEYWORD):
+        return False
+    has_constructor = owner.__init__ is not object.__init__
+    return first.name in OBJECT_NAMES or (has_constructor and first.default is EMPTY)
 
 
 def adapter_for(factory: Any, kind: str, method: str) -> Function:
     """Return the adapter that a binding names."""
     if kind == "method":
         return Method(factory, method)
+    if kind == "steps" and not inspect.isclass(factory):
+        return Builder(factory)
     kinds = {"function": Function, "hydra": HydraApp, "steps": Steps, "agentpy": AgentPy}
     return kinds[kind](factory)

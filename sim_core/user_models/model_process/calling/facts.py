@@ -15,6 +15,16 @@ from .source import names_in
 
 RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
 SETUP_METHODS = ("setup", "initialize", "initialise")
+OF_UNKNOWN_CLASS: Description = {
+    "named_method": "",
+    "has_metrics": False,
+    "has_collector": False,
+    "is_mesa": False,
+    "is_scheduled": False,
+    "can_end": False,
+    "uncalled_setup": [],
+}
+"""The facts about the model that a function may return. Only a trial can tell more."""
 
 
 def facts_of(factory: Any, method: str, name: str) -> Description:
@@ -27,7 +37,7 @@ def facts_of(factory: Any, method: str, name: str) -> Description:
         raise NeedsWrapper(f"{name} is neither a function nor a class")
     if not inspect.isclass(factory):
         form, adapter = ("hydra", HydraApp) if is_hydra_app(factory) else ("function", Function)
-        return {"form": form, "signatures": {"": adapter(factory).signature()}}
+        return {**OF_UNKNOWN_CLASS, "form": form, "signatures": {"": adapter(factory).signature()}}
     if is_from(factory, "agentpy") and not method:
         own_run = (
             "" if inspect.getattr_static(factory, "run").__module__ == "agentpy.model" else "run"

@@ -13,7 +13,12 @@ Each public function that the file itself defines is a *reporter*. A run gives w
         metrics = {"ill": ill(model), **own_metrics}
 
 A class that runs in one call is read once, after that call. A reporter such as `def order(model, result)`
-then also gets what the call has returned. The reporters of a function get its return value. What a reporter returns goes through `Report.flatten`, like the model's own results.
+then also gets what the call has returned. The reporters of a function get its return value, and those of a
+script get its module. What a reporter returns goes through `Report.flatten`, like the model's own results.
+
+Each further argument without a default gets the run's parameter of that name, as in
+`def theory(result, load)`. An argument with a default keeps it, whatever its name, so that a reporter
+of an earlier release gives the same numbers.
 
 Reporters take the place of the two sources that are only a last resort: unnamed
 attributes, and printed text. Otherwise `def served(model): return model.served` would clash with the guess.
@@ -22,11 +27,12 @@ Nothing is undone after a reporter, because no list of its possible effects is c
 `trials/reporters.py` compares a run with and without the reporters instead.
 
 The file is an ordinary module of the project, so a checkpoint saves its variables. The plain script
-of a run gets a copy of `reporters_in` and `read_by`.
+of a run gets a copy of `reporters_in`, `with_parameters` and `read_by`.
 """
 
 from __future__ import annotations
 
+import functools
 import inspect
 from collections.abc import Callable, Collection
 from typing import Any
@@ -64,6 +70,26 @@ def takes_result(reporter: Callable[..., Any]) -> bool:
     return list(inspect.signature(reporter).parameters)[1:2] == ["result"]
 
 
+def parameters_asked_by(reporter: Callable[..., Any]) -> list[str]:
+    """Return the names of the model's parameters that a reporter asks for.
+
+    >>> parameters_asked_by(lambda model, result, load, *, tills, digits=2: 0)
+    ['load', 'tills']
+    """
+    further = list(inspect.signature(reporter).parameters.values())[1 + takes_result(reporter) :]
+    named = [x for x in further if x.kind in (x.POSITIONAL_OR_KEYWORD, x.KEYWORD_ONLY)]
+    return [each.name for each in named if each.default is each.empty]
+
+
+def with_parameters(functions: Functions, parameters: Values) -> Functions:
+    """Return reporters that have got the parameters that they ask for."""
+    bound: Functions = {}
+    for name, function in functions.items():
+        values = {each: parameters[each] for each in parameters_asked_by(function)}
+        bound[name] = functools.partial(function, **values) if values else function
+    return bound
+
+
 def read_by(reporter: Callable[..., Any], model: Any, *returned: Any) -> Any:
     """Call a reporter. `returned` is empty unless a method of the model has run it in one call."""
     return reporter(model, *returned) if returned and takes_result(reporter) else reporter(model)
@@ -76,16 +102,19 @@ class Reporters:
         self.functions = functions
         self.file = file
         self.values: Values = {}
+        self.parameters: Values = {}
+        """The values of the parameters that the reporters ask for."""
+        self._bound = functions
 
     def __bool__(self) -> bool:
         return bool(self.functions)
 
     @classmethod
-    def load(cls, file: str | None, folder: str) -> Reporters:
-        """Import the reporters of a file.
+    def load(cls, file: str | None, folder: str, parameters: Collection[str]) -> Reporters:
+        """Import the reporters of a file. `parameters` are the names that they may ask for.
 
         Raises:
-            BadReporter: the import fails, there is no reporter, or one cannot take a single argument.
+            BadReporter: the import fails, there is no reporter, or one needs an unknown argument.
         """
         if file is None:
             return cls({})
@@ -102,20 +131,30 @@ class Reporters:
             )
         for name, function in reporters.functions.items():
             signature = inspect.signature(function)
+            known = [each for each in parameters_asked_by(function) if each in parameters]
             try:
-                signature.bind(*[None] * (1 + takes_result(function)))
+                signature.bind(*[None] * (1 + takes_result(function)), **dict.fromkeys(known))
             except TypeError:
                 raise BadReporter(
-                    f"{reporters.place_of(name)} takes {signature}, but a reporter gets one "
-                    "argument: the model, or its return value if the model is a function. If "
-                    f"{name} is not a reporter, rename it to _{name}"
+                    f"{reporters.place_of(name)} takes {signature}, but a reporter gets the model, "
+                    "or its return value if the model is a function, and then only parameters of "
+                    f"the model: {', '.join(sorted(parameters)) or 'it has none'}. If {name} is not "
+                    f"a reporter, rename it to _{name}"
                 ) from None
         return reporters
+
+    def take_parameters(self, value_of: Callable[[str], Any]) -> None:
+        """Look up the parameters that the reporters ask for, once the run has started."""
+        asked = (name for each in self.functions.values() for name in parameters_asked_by(each))
+        self.parameters = {name: value_of(name) for name in dict.fromkeys(asked)}
+        self._bound = with_parameters(self.functions, self.parameters)
 
     def only(self, names: Collection[str]) -> Reporters:
         """Return some of the reporters."""
         functions = {name: each for name, each in self.functions.items() if name in names}
-        return Reporters(functions, self.file)
+        some = Reporters(functions, self.file)
+        some.take_parameters(self.parameters.__getitem__)
+        return some
 
     def place_of(self, name: str) -> str:
         """Return a reporter's name with its file and line, as in `ill() in measures.py:3`."""
@@ -128,7 +167,7 @@ class Reporters:
         Raises:
             BadReporter: one has raised an exception.
         """
-        for name, function in self.functions.items():
+        for name, function in self._bound.items():
             try:
                 self.values[name] = read_by(function, subject, *returned)
             except Unusable:  # noqa: PERF203 - the guard of a trial has stopped it

@@ -129,7 +129,7 @@ def _held_by(
                 doubt(
                     "not-stepped",
                     "The Mesa model has taken no step",
-                    advice="To have it stepped, name its class in --model.",
+                    advice="To have it stepped, set simulation.steps, or name its class in --model.",
                 )
             )
     own = _metrics_method(model)

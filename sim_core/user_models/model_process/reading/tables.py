@@ -136,7 +136,7 @@ def blank_separated(text: str, report: Report) -> Values:
     has_numbers = all(any(map(IS_NUMBER, row[1:])) for row in rows[1:])
     if n_unnamed not in (0, 1) or not has_numbers:
         return {}
-    return _columns([[""] * n_unnamed + rows[0], *rows[1:]], " ", report)
+    return columns_under_header([[""] * n_unnamed + rows[0], *rows[1:]], " ", report)
 
 
 def csv_columns(text: str, report: Report, names: Sequence[str] = ()) -> Values:
@@ -146,7 +146,7 @@ def csv_columns(text: str, report: Report, names: Sequence[str] = ()) -> Values:
         ValueError: it is no table.
     """
     try:
-        found = _columns(*_delimited_rows(text), report)
+        found = columns_under_header(*_delimited_rows(text), report)
     except ValueError:
         numbers = numbers_in(text)
         if numbers is None or numbers.has_title:
@@ -254,7 +254,7 @@ def _name_rows(labels: Sequence[Any]) -> bool:
     return all(map(is_label, labels)) and len(set(labels)) == len(labels) <= MAX_NESTED
 
 
-def _columns(lines: list[list[str]], delimiter: str, report: Report) -> Values:
+def columns_under_header(lines: list[list[str]], delimiter: str, report: Report) -> Values:
     """Return the columns under a header. If the first one has names, it names the rows."""
     header = lines[0]
     rows = [[_cell(cell, delimiter) for cell in row] for row in lines]

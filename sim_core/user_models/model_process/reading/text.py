@@ -11,7 +11,7 @@ progress bars, and takes the first of these forms that it finds:
 
 A name that comes several times is a series. A word after a number may be its unit (`units`).
 
-`ResultFile` reads the file of `collect.file`, as JSON, CSV or text by its suffix. It accepts only a
+`ResultFile` reads the file of `collect.file`, as JSON, CSV, Parquet or text by its suffix. It accepts only a
 file that this run has written, so that a file from the user's own earlier run is never taken for
 the result.
 """
@@ -33,6 +33,7 @@ from .. import opened
 from ..ending import flush_files
 from ..protocol import Unusable, Values, doubt
 from .kept_tables import Table, keep, tables_in
+from .parquet import PARQUET_SUFFIXES, parquet_columns, parquet_table
 from .report import MAX_NESTED, Report
 from .tables import IS_NUMBER, blank_separated, csv_columns, csv_table, numbers_in
 from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
@@ -322,6 +323,8 @@ class ResultFile:
         if suffix in (".csv", ".tsv") and not self.names:
             with suppress(ValueError):  # one without a header has been read as numbers
                 columns = csv_table(_decoded(content))
+        if suffix in PARQUET_SUFFIXES:
+            columns = parquet_table(content)
         if lists := {key: values for key, values in columns.items() if type(values) is list}:
             if len(set(map(len, lists.values()))) == 1:
                 yield name, Table(lists)
@@ -351,7 +354,9 @@ def parse_file(
     names: Sequence[str] = (),
     patterns: Patterns = None,
 ) -> Any:
-    """Return the values in a JSON, CSV or text file. `names` are for a table without a header."""
+    """Return the values in a JSON, CSV, Parquet or text file. `names` are for a table without a header."""
+    if suffix in PARQUET_SUFFIXES:
+        return parquet_columns(content, report)
     text = _decoded(content)
     if patterns:
         return _matched(text, patterns, report)

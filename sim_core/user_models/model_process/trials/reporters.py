@@ -25,7 +25,7 @@ from typing import Any
 from ..calling.intervention import Intervention
 from ..calling.loading import forget
 from ..calling.named_modules import module_in
-from ..calling.reporters import Reporters, read_by, reporters_in
+from ..calling.reporters import Reporters, read_by, reporters_in, with_parameters
 from ..calling.stepping import Stepper
 from ..generators import generator_states, state_of
 from ..protocol import Values
@@ -46,11 +46,11 @@ def take_steps(
     return digest.hexdigest()
 
 
-def state_at_end(subjects: Sequence[Any], own: object, file: str, folder: str) -> Values:
+def state_at_end(subjects: Sequence[Any], own: object, reporters: Reporters, folder: str) -> Values:
     """Return a hash of the `state`, given the model's `own` results, and the reporters' `names`."""
     generators = [random_state(subjects[0]), *map(state_of, generator_states())]
-    forget(module_in(file, folder).__name__)
-    functions = reporters_in(file, folder)
+    forget(module_in(reporters.file, folder).__name__)
+    functions = with_parameters(reporters_in(reporters.file, folder), reporters.parameters)
     readings = [_reading(function, subjects) for function in reversed(functions.values())]
     state = hashlib.sha256(repr([generators, own, readings]).encode()).hexdigest()
     return {"state": state, "names": list(functions)}

@@ -152,7 +152,7 @@ def test_edit_of_what_the_reporters_import_gives_new_runs(tmp_path, monkeypatch)
         ("shop.py:simulate", "raises.py", r"dead\(\) failed: Attrib.*raises\.py:2.*type list"),
         ("town.py:Counted", "clash.py", r"day\(\) in clash.py:1 gives 'day', which the model"),
         ("town.py:Town", "no_number.py", r"no reporter .* gave a number: people\(\) returned \["),
-        ("script.py", "measures.py", "script.py is a script.*collect.attributes"),
+        ("script.py", "signature.py", r"share\(\) in signature.py:1 takes \(model, kind\)"),
         ("echo {seed}", "measures.py", "is a command.*collect.file"),
     ],
 )
