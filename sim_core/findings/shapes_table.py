@@ -60,8 +60,10 @@ def shapes_table(sweep: Sweep) -> ReportTable | None:
 
 def _head(factor: Factor) -> str:
     if not factor.is_number:
-        return factor.name
-    return f"{factor.name}: {factor.text(factor.levels[0])} to {factor.text(factor.levels[-1])}"
+        return factor.short_name
+    return (
+        f"{factor.short_name}: {factor.text(factor.levels[0])} to {factor.text(factor.levels[-1])}"
+    )
 
 
 def _cell(layout: Layout, response: Response, axis: int) -> str:
@@ -70,11 +72,13 @@ def _cell(layout: Layout, response: Response, axis: int) -> str:
     claims = claims_on(response, axis)
     if not claims:
         pairs = (pair.factors for pair in response.shown if factor.name in pair.factors)
-        partners = [name for names in pairs for name in names if name != factor.name]
+        partners = [
+            layout.short_name(name) for names in pairs for name in names if name != factor.name
+        ]
         if partners:
             return f"interacts with {some(partners)}"
         return "differs" if effect.is_shown else absence_in_words([effect])
-    words = _of_one(layout, factor, claims[0]) if len(claims) == 1 else _of_several(claims)
+    words = _of_one(layout, factor, claims[0]) if len(claims) == 1 else _of_several(layout, claims)
     return f"{words} (unconfirmed)" if effect.unconfirmed else words
 
 
@@ -82,7 +86,10 @@ def _of_one(layout: Layout, factor: Factor, claim: FactorClaim) -> str:
     conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
     where = f"where {conditions}" if conditions else ""
     if isinstance(claim, MovingTurn):
-        parts = [f"{claim.shape} at a value that moves with {claim.partner}", where]
+        parts = [
+            f"{claim.shape} at a value that moves with {layout.short_name(claim.partner)}",
+            where,
+        ]
     else:
         shape, means = _shape_and_means(factor, claim)
         parts = [shape, means, where]
@@ -100,13 +107,13 @@ def _shape_and_means(factor: Factor, claim: CurveClaim) -> tuple[str, str]:
     if claim.shape in TURNS:
         return f"{claim.shape}{scope} near {factor.text(claim.turn)}", means_in_words(factor, claim)
     means = distinct([mean.value for mean in claim.landmarks])
-    levels = [factor.text(mean.level) for mean in claim.landmarks]
-    ends = [f"{mean} at {level}" for mean, level in zip(means, levels, strict=True)]
+    levels = [factor.at(mean.level) for mean in claim.landmarks]
+    ends = [f"{mean} {level}" for mean, level in zip(means, levels, strict=True)]
     return f"{'varies' if factor.is_number else 'differs'}{scope}", " to ".join(ends)
 
 
-def _of_several(claims: Sequence[FactorClaim]) -> str:
+def _of_several(layout: Layout, claims: Sequence[FactorClaim]) -> str:
     shapes = dict.fromkeys(str(claim.shape) for claim in claims)
-    partners = sorted({name for claim in claims for name in claim.conditions})
+    partners = sorted({layout.short_name(name) for claim in claims for name in claim.conditions})
     words = " or ".join(shapes)
     return f"{words}, depending on {some(partners)}" if partners else words

@@ -1,7 +1,8 @@
 """Select the points that have some values of their factors: `where` in `compare`, `load` and a study.
 
-A factor is named as in an answer (`loss`), or by its key (`parameters.loss`). `part` stands for the parts
-of a study. A point is selected if it has one of the given values of each factor:
+A factor is named as in an answer (`loss`), or by its key (`parameters.loss`). A dotted name may lose its
+beginning (`full_name`). `part` stands for the parts of a study. A point is selected if it has one of the
+given values of each factor:
 
 >>> points = {"a": {"loss": 0.0, "copies": 1}, "b": {"loss": 0.5, "copies": 1}}
 >>> selected(points, {"loss": "0.50"}), selected(points, {"loss": [0, 0.5]})
@@ -63,7 +64,8 @@ def selected(
         ConfigurationError: A factor or a value is unknown, or no point has all the values.
     """
     labels = list(points)
-    for name, asked in conditions_of(where).items():
+    for given, asked in conditions_of(where).items():
+        name = full_name(given, points)
         if not any(name in own for own in points.values()):
             expect_known("factor", [name], factor_names(points), key)
         levels = _levels(points, name)
@@ -80,10 +82,30 @@ def selected(
 
 def is_in_slice(settings: Mapping[str, Any], where: Where) -> bool:
     """Return whether a point has one of the given values of each factor."""
+    conditions = conditions_of(where)
+    names = (full_name(name, {"": settings}) for name in conditions)
     return all(
         name in settings and any(equal_levels(value, _values(settings, name)) for value in asked)
-        for name, asked in conditions_of(where).items()
+        for name, asked in zip(names, conditions.values(), strict=True)
     )
+
+
+def full_name(name: str, points: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return the plain name that a short name stands for. Any other name is returned as it is.
+
+    A short name is the ending of only one factor. If no factor has that ending, it may be that of one
+    constant parameter, since a slice turns a factor into a constant.
+
+    >>> points = {"a": {"cfg.rate": 1, "x.n": 1, "y.n": 1}, "b": {"cfg.rate": 2, "x.n": 2, "y.n": 2}}
+    >>> full_name("rate", points), full_name("n", points)
+    ('cfg.rate', 'n')
+    """
+    if not name[:1].isalpha() or any(name in own for own in points.values()):
+        return name
+    keys = {key for own in points.values() for key in own if key.endswith(f".{name}")}
+    varying = {plain_name(key) for key in keys if len(_levels(points, key)) > 1}
+    found = varying or {plain_name(key) for key in keys if plain_name(key) != key}
+    return found.pop() if len(found) == 1 else name
 
 
 def conditions_of(where: Where, prefix: str = "") -> dict[str, list[Any]]:

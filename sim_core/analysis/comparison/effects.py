@@ -50,6 +50,8 @@ class Effect:
     p_holm: float | None
     is_shown: bool
     cautions: Cautions = ()
+    short_names: tuple[str, ...] = ()
+    """The names of the factors in a sentence."""
 
     @property
     def caution(self) -> str:
@@ -66,7 +68,7 @@ class Effect:
         """The sentence without its caution."""
         p = "alike in all replicates" if self.p is None else probability(self.p_holm)
         p = NOT_TESTED if ONLY_IF_EXACT in self.cautions else p
-        names = " and ".join(self.factors)
+        names = " and ".join(self.short_names or self.factors)
         if not self.means:
             if self.is_shown:
                 return Claim(f"{names} interact ({p}): the effect of one depends on the other")
@@ -84,7 +86,8 @@ class Effect:
 
     def to_json(self) -> dict[str, object]:
         """Return the effect as JSON-compatible values."""
-        fields = {name: value for name, value in vars(self).items() if name != "cautions"}
+        fields = dict(vars(self))
+        del fields["cautions"], fields["short_names"]
         return fields | {"means": dict(self.means), "caution": self.caution or None}
 
 
@@ -124,16 +127,17 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
         levels = tuple(zip(map(first.text, first.levels), (course * scale).tolist(), strict=True))
         is_shown = size > ROUNDING if adjusted is None else adjusted < alpha
         names = tuple(factors[index].name for index in term)
+        short = tuple(factors[index].short_name for index in term)
         caution = None
         if is_shown and p is not None and not column.is_binary:
             effect = _projection(shape, term) @ means
-            name = " and ".join(names)
+            name = " and ".join(short)
             caution = tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
         elif is_shown and p is None and not (column.has_chance or column.is_exact):
             caution = ONLY_IF_EXACT if column.are_copies else SEED_WITHOUT_EFFECT
         cautions = (timing if is_shown else ()) + ((caution,) if caution else ())
         effects.append(
-            Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, cautions)
+            Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, cautions, short)
         )
     return tuple(effects)
 

@@ -12,8 +12,9 @@ from itertools import pairwise
 from operator import ne
 from typing import Any
 
+from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.records import NO_ORIGIN, RunRecord
 from quorumlab.sim_core.model_registry import point_names
 from quorumlab.sim_core.runs.derived import is_within, overlap
 from quorumlab.sim_core.runs.point_values import differing_settings, plain_name
@@ -35,6 +36,8 @@ class PointResult:
     """The parts of the study that have this point."""
     derived: Iterable[tuple[str, str]] = ()
     """The keys whose values are interpolations, each with its interpolation."""
+    names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
+    """The points of an experiment share them."""
 
 
 def point_results(
@@ -46,8 +49,9 @@ def point_results(
     values = _differing_settings(labels, records)
     origins = {record.label: record.origin for record in records}
     means = intervals or point_intervals(records, labels)
+    names = names_of(records)
     return [
-        PointResult(label, own, found, *origins.get(label, ()))
+        PointResult(label, own, found, *origins.get(label, NO_ORIGIN), names)
         for label, own, found in zip(labels, values, means, strict=True)
     ]
 
@@ -91,6 +95,18 @@ class Factor:
     title: str | None = field(default=None, compare=False)
     titles_of_values: Mapping[Any, str] = field(default_factory=dict, compare=False)
     """With `title`, the study's own words. Only figures and tables get them (`findings/words.py`)."""
+    names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
+    is_of_parts: bool = field(default=False, compare=False)
+    """Whether its values are the parts of the study (`sweeps/scenarios.py`)."""
+
+    @property
+    def short_name(self) -> str:
+        """The name in a sentence, such as `rate` for `cfg.rate`."""
+        return self.names.short(self.name)
+
+    def at(self, value: Any) -> str:
+        """Return the words that place a result at a value, such as `at 3` or `in burnt`."""
+        return f"{'in' if self.is_of_parts else 'at'} {self.text(value)}"
 
     @property
     def heading(self) -> str:
@@ -164,7 +180,8 @@ def varying_factors(points: Sequence[PointResult]) -> list[Factor]:
     """Return a factor for each setting that varies, and is not just an option of some choices."""
     keys = dict.fromkeys(key for point in points for key in point.values)
     factors = [
-        Factor(plain_name(key), tuple(point.values.get(key) for point in points)) for key in keys
+        Factor(plain_name(key), tuple(p.values.get(key) for p in points), names=points[0].names)
+        for key in keys
     ]
     varying = [factor for factor in factors if len(factor.levels) > 1]
     return [factor for factor in varying if not _is_option(factor, varying)]

@@ -30,6 +30,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
 from quorumlab.sim_core.analysis.comparison.tornado import Tornado
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, SmallestEffect
+from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames
 from quorumlab.sim_core.analysis.intervals import (
     Interval,
 )
@@ -167,6 +168,8 @@ class Report:
     """How the metrics depend on the factors, if the points can show that."""
     is_sweep: bool = False
     """Whether the `sweep` is the answer. Otherwise the verdicts are."""
+    names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
+    """The names that sentences give to factors and uncertain inputs."""
 
     @property
     def n_points(self) -> int:

@@ -58,9 +58,8 @@ def on_inputs(report: Report) -> Iterator[Claim]:
     )
     for each in [i for i in influences if max(i.shares.values()) >= NOTABLE][:1]:
         between = f"the difference in {each.metric} between {each.point} and {each.baseline}"
-        named, share = _named(
-            {key: percent(share) for key, share in each.shares.items() if share >= NOTABLE}
-        )
+        notable = {key: share for key, share in each.shares.items() if share >= NOTABLE}
+        named, share = _named({report.names.short(k): percent(v) for k, v in notable.items()})
         subject = between if each.baseline else each.metric
         points = (each.point, each.baseline) if each.baseline else ()
         if sum(each.shares.values()) < MUCH:
@@ -74,7 +73,7 @@ def on_inputs(report: Report) -> Iterator[Claim]:
         known = "all inputs and chance" if found.has_own_chance else "all inputs"
         key, value = next(iter(worth.by_input.items()), ("", 0.0))
         alone = (
-            f"; knowing {_short(key)} alone, by {plain(value)}"
+            f"; knowing {report.names.short(key)} alone, by {plain(value)}"
             if value > NOTABLE * worth.perfect
             else ""
         )
@@ -85,13 +84,9 @@ def on_inputs(report: Report) -> Iterator[Claim]:
 
 def _named(shares: Mapping[str, str]) -> tuple[str, str]:
     """Return the first inputs with their shares. The last share comes apart, as an aside."""
-    first, *rest = [Claim(_short(key), aside=text) for key, text in shares.items()][:MAX_INPUTS]
+    first, *rest = [Claim(name, aside=text) for name, text in shares.items()][:MAX_INPUTS]
     *before, last = [first._replace(aside=f"{first.aside} of its variance"), *rest]
     return ", ".join([*(each.text for each in before), last.words]), last.aside
-
-
-def _short(key: str) -> str:
-    return key.removeprefix("parameters.")
 
 
 def on_ranges(report: Report) -> Iterator[str]:

@@ -122,7 +122,8 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     alone = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
     settings = {record.label: record.point for record in records}
     keys = question.one_at_a_time
-    swings = [tornado for c in ordered if keys for tornado in tornados(c, settings, keys)]
+    names = points[0].names
+    swings = [t._replace(names=names) for c in ordered if keys for t in tornados(c, settings, keys)]
     return Report(
         baseline=baseline,
         alpha=question.alpha,
@@ -147,6 +148,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
         sweep=sweep,
         is_sweep=sweep is not None and _is_sweep(sweep.layout, question),
+        names=names,
     )
 
 

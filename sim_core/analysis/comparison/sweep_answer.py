@@ -80,7 +80,7 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
     statements += _read_too_late(each.column for each in untold if not each.has_finding)
     statements += map(of_ranking, () if is_ranked else report.rankings[:1])
     statements += of_tradeoff(report.tradeoff)[:1] if report.tradeoff else []
-    factors = [sweep.layout.factors[axis].name for axis in sweep.layout.order_of_sweep]
+    factors = [sweep.layout.factors[axis].short_name for axis in sweep.layout.order_of_sweep]
     names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
     step = " at the last step" if report.is_last_step and not is_mixed else ""
     legend = BRACKETS if sweep.layout.is_grid and any(each.shown for each in told) else ""
@@ -131,7 +131,7 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
     if layout.is_grid and not layout.is_complete:
         yield "Each claim compares only points that differ in that factor alone."
         pairs = zip(layout.factors, layout.blocks, strict=True)
-        unknown = [factor.name for factor, blocks in pairs if not blocks]
+        unknown = [factor.short_name for factor, blocks in pairs if not blocks]
         if unknown:
             yield f"To learn the effect of {some(unknown)}, add a point that differs from another in nothing else."
     if any(response.unconfirmed for response in sweep.responses):

@@ -13,6 +13,7 @@ from quorumlab.sim_core.analysis.comparison.differences import difference_of
 from quorumlab.sim_core.analysis.comparison.formatting import apart
 from quorumlab.sim_core.analysis.comparison.over_draws import complete_draws
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
+from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames
 
 
 class Swing(NamedTuple):
@@ -35,6 +36,7 @@ class Tornado(NamedTuple):
     is_clear: bool
     """Whether the widest swing is more than chance would explain."""
     cautions: Cautions = ()
+    names: FactorNames = PLAIN_NAMES
 
     @property
     def sentence(self) -> str:
@@ -45,12 +47,13 @@ class Tornado(NamedTuple):
             return (
                 f"no factor clearly moves {self.subject}. The widest swing is from {low} to {high}"
             )
-        name = first.factor.removeprefix("parameters.")
+        name = self.names.short(first.factor)
         return f"{self.subject} depends most on {name}: from {low} at {first.low_at} to {high} at {first.high_at}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the tornado as JSON-compatible values."""
-        fields = {name: value for name, value in self._asdict().items() if name != "cautions"}
+        fields = self._asdict()
+        del fields["cautions"], fields["names"]
         return fields | {"swings": [swing._asdict() for swing in self.swings]}
 
 

@@ -16,12 +16,12 @@ from typing import NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult
 from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.figures.roles import Settings, cells_of
+from quorumlab.sim_core.findings.figures.roles import Settings, cells_of, is_part, layout_with
 from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.runs.slices import PART, conditions_of, in_words, is_in_slice, selected
+from quorumlab.sim_core.runs.slices import conditions_of, full_name, in_words, is_in_slice, selected
 
 
 class Controls(NamedTuple):
@@ -46,11 +46,12 @@ def controls_of(
     """
     conditions = conditions_of(figure.relative_to)
     labels = set(selected(settings, conditions, "relative_to"))
-    whole = layout_of(points)
+    keys_named = [full_name(name, settings) for name in conditions]
+    whole = layout_with(keys_named, points, settings)
     if whole is None or not whole.is_grid or whole.controls:
         whole = cells_of(points)
     places = _places_of_controls(whole, labels, conditions, settings)
-    named = set(map(plain_name, conditions))
+    named = set(map(plain_name, keys_named))
     others = [factor for factor in whole.factors if factor.name not in named]
     unmatched = [factor for factor in others if _is_only_of_controls(factor, places)]
     matched = [factor for factor in others if factor not in unmatched]
@@ -84,11 +85,7 @@ def _places_of_controls(
 ) -> set[int]:
     """Return the cells of the controls. A shared point counts only as a cell of the part that is named."""
     example = settings[whole.labels[0]]
-    of_part = {
-        key: values
-        for key, values in conditions.items()
-        if key.endswith(PART) and isinstance(example.get(key), tuple)
-    }
+    of_part = {key: values for key, values in conditions.items() if is_part(key, example)}
     return {
         place
         for place, (label, parts) in enumerate(zip(whole.labels, whole.parts, strict=True))

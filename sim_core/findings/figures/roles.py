@@ -2,28 +2,38 @@
 
 A figure may name more than the factors of the answer: any setting, such as one that a formula derives,
 `part`, and `point` for the labels. This module makes a layout that has a factor for each of these names.
+
+If the parts of a study are scenarios, the answer has `part` in place of the settings that it determines
+(`sweeps/scenarios.py`). A figure that names one of those settings has them all as its factors instead.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, varying_factors
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
-from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.figures.arrangement import MAX_PANELS, Arrangement, arrange
+from quorumlab.sim_core.findings.figures.arrangement import (
+    MAX_FACETS,
+    MAX_PANELS,
+    WITHOUT_SPARE_COLOUR,
+    Arrangement,
+    arrange,
+)
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.slices import (
     PART,
     Where,
     conditions_of,
     factor_names,
+    full_name,
     in_words,
     is_in_slice,
     selected,
@@ -43,6 +53,21 @@ def is_factor(name: str, settings: Settings) -> bool:
     return name == POINT or any(name in own for own in settings.values())
 
 
+def with_full_names(figure: Figure, settings: Settings, results: Container[str] = ()) -> Figure:
+    """Return a figure whose roles have plain names in place of short ones, such as `cfg.rate` for `rate`.
+
+    As `x`, a name among the `results` stays the name of that result or series.
+    """
+
+    def in_full(name: str) -> str:
+        return name if name in (STEP, POINT, OUTCOME) else full_name(name, settings)
+
+    x = figure.x if figure.x is None or figure.x in results else in_full(figure.x)
+    color = tuple(map(in_full, figure.color))
+    facet = tuple(map(in_full, figure.facet))
+    return figure.model_copy(update={"x": x, "color": color, "facet": facet})
+
+
 def panels_of(figure: Figure, settings: Settings) -> list[Figure]:
     """Return a figure for each value of `y` if the facet is `outcome`, or else the figure itself."""
     if OUTCOME not in figure.facet or is_factor(OUTCOME, settings):
@@ -60,6 +85,7 @@ def arrangement_of(
     Raises:
         UserError: A factor or a value is unknown, or a factor cannot have its role.
     """
+    figure = with_full_names(figure, settings)
     labels = set(selected(settings, figure.where))
     chosen = [_in_parts(p, figure.where, settings) for p in points if p.label in labels]
     across = [figure.x] if x_is_factor and figure.x else []
@@ -69,7 +95,8 @@ def arrangement_of(
     if len(set(names)) < len(names):
         raise UserError("x, color and facet need different factors")
     keys = dict(zip(names, asked, strict=True))
-    layout, notes = _layout(chosen, points, keys, settings, has_x=bool(across))
+    of_answer = None if POINT in names else layout_with(asked, chosen, settings, points)
+    layout, notes = _layout(of_answer, chosen, keys, settings, has_x=bool(across))
     places = {factor.name: axis for axis, factor in enumerate(layout.factors)}
     x = places[names[0]] if across else None
     if x is not None and len(layout.factors[x].levels) < 2 and len(labels) > 1:
@@ -90,9 +117,52 @@ def arrangement_of(
         raise UserError(
             "a heat map needs a grid of points. Set color to the factor that forms the rows"
         )
+    of_parts = places.get(_unmixable_parts(of_answer, chosen, points))
+    if of_parts is not None and of_parts not in (x, *colors, *panels):
+        if figure.kind not in WITHOUT_SPARE_COLOUR:
+            colors.append(of_parts)
+        elif len(panels) < MAX_FACETS and len(layout.factors[of_parts].levels) <= MAX_PANELS:
+            panels.append(of_parts)
     found = arrange(layout, x, colors, panels, figure.kind)
     where = [f"where {in_words(figure.where)}"] if figure.where else []
     return layout, replace(found, notes=(*where, *found.notes, *notes))
+
+
+def layout_with(
+    keys: Sequence[str],
+    points: Sequence[PointResult],
+    settings: Settings,
+    among: Sequence[PointResult] = (),
+) -> Layout | None:
+    """Return the layout of the answer. If `part` may have replaced one of the `keys`, return one of settings.
+
+    `among` has all points of the study, if `points` are a slice. A layout may repeat a point.
+    """
+    layout = layout_of(points, among=among)
+    if layout is None or layout.of_parts is None:
+        return layout
+    example = settings[layout.labels[0]]
+    of_parts = [key for key in keys if is_part(key, example)]
+    names = {plain_name(key) for key in keys if key not in of_parts}
+    if not names <= {factor.name for factor in layout.factors if not factor.is_of_parts}:
+        return layout_of(points, among=among, by_parts=False)
+    name = of_parts[0] if of_parts else layout.of_parts.name  # it may be `study.part`
+    factors = (replace(f, name=name) if f.is_of_parts else f for f in layout.factors)
+    return replace(layout, factors=tuple(factors))
+
+
+def _unmixable_parts(
+    layout: Layout | None, points: Sequence[PointResult], among: Sequence[PointResult]
+) -> str:
+    """Return the name of the factor of parts if it stands for several settings, or else an empty string.
+
+    Those settings are not balanced, so a figure would not average over them either (`arrangement.py`).
+    """
+    if layout is None or layout.of_parts is None:
+        return ""
+    of_settings = layout_of(points, among=among, by_parts=False)
+    is_one = of_settings is not None and len(of_settings.factors) <= len(layout.factors)
+    return "" if is_one else layout.of_parts.name
 
 
 def _expect_factors(names: Sequence[str], settings: Settings, figure: Figure) -> None:
@@ -116,8 +186,8 @@ def cells_of(points: Sequence[PointResult]) -> Layout:
 
 
 def _layout(
+    of_answer: Layout | None,
     points: Sequence[PointResult],
-    among: Sequence[PointResult],
     asked: Mapping[str, str],
     settings: Settings,
     *,
@@ -125,13 +195,12 @@ def _layout(
 ) -> tuple[Layout, list[str]]:
     """Return the layout with the answer's factors and the `asked` settings, and notes on it.
 
-    `among` has all points of the study. `asked` has the key of each name. If `has_x`, the first one is on the horizontal axis.
+    `asked` has the key of each name. If `has_x`, the first one is on the horizontal axis.
     """
     names = list(asked)
-    of_answer = None if POINT in names else layout_of(points, among=among)  # may repeat a point
     base = of_answer or cells_of(points)
     cells = list(enumerate(base.parts))
-    keys_of_part = [key for key in asked.values() if _is_part(key, settings[base.labels[0]])]
+    keys_of_part = [key for key in asked.values() if is_part(key, settings[base.labels[0]])]
     if keys_of_part:  # a shared point is in each of its parts
         cells = [(place, (part,)) for place, parts in cells for part in parts]
     labels = [base.labels[place] for place, _ in cells]
@@ -166,12 +235,12 @@ def _in_parts(point: PointResult, where: Where, settings: Settings) -> PointResu
     """Return a point with only those of its parts that `where` selects."""
     if len(point.parts) < 2:
         return point
-    asked = {k: v for k, v in conditions_of(where).items() if _is_part(k, settings[point.label])}
+    asked = {k: v for k, v in conditions_of(where).items() if is_part(k, settings[point.label])}
     parts = (part for part in point.parts if is_in_slice(dict.fromkeys(asked, part), asked))
     return replace(point, parts=tuple(parts))
 
 
-def _is_part(key: str, settings: Mapping[str, Any]) -> bool:
+def is_part(key: str, settings: Mapping[str, Any]) -> bool:
     """Return whether a key stands for the parts of the study. A parameter may have the same name."""
     return key.endswith(PART) and isinstance(settings.get(key), tuple)
 

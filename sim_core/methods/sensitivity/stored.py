@@ -14,6 +14,7 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.designs import Design, make_design
+from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.compat.rounding import as_released
@@ -57,6 +58,7 @@ class Sensitivity:
     metrics: Mapping[str, tuple[VarianceParts, Factors]]
     left_out: Mapping[str, str]
     """Metrics that cannot be analysed, with the reason."""
+    names: FactorNames = PLAIN_NAMES
 
     def rows(self) -> list[dict[str, Any]]:
         """Return a row for each metric and factor, the most important factor first."""
@@ -114,7 +116,9 @@ def sensitivity_of(
         else:
             effects = elementary_effects(design.keys, design.unit, values)
             found[metric] = split_variance(values), effects
-    return Sensitivity(experiment.name, settings, len(design.rows), n_replicates, found, left_out)
+    names = names_of(findings.records)
+    n_points = len(design.rows)
+    return Sensitivity(experiment.name, settings, n_points, n_replicates, found, left_out, names)
 
 
 def by_importance(factors: Factors) -> list[tuple[str, dict[str, Estimate | float | None]]]:

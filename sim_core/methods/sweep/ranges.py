@@ -36,7 +36,7 @@ def _ranges(results: ExperimentResults, metrics: Sequence[str]) -> Iterator[str]
             continue
         ends = (f"{plain(means[k])} ({settings_in_words(factors, k)})" for k in (low, high))
         text = "{} ranges from {} to {}".format(name, *ends)
-        rows = [{factor.name: factor.values[index] for factor in factors} for index in known]
+        rows = [{factor.short_name: factor.values[index] for factor in factors} for index in known]
         shares = Inputs(rows).shares(means[known]) if len(known) >= FEWEST_DRAWS else {}
         for factor, share in [each for each in shares.items() if each[1] >= 0.2][:1]:
             text += (

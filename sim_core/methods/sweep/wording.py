@@ -89,8 +89,8 @@ def _listed(texts: Sequence[str]) -> str:
 def _with_values(factor: Factor) -> str:
     texts = list(map(factor.text, factor.levels))
     if factor.is_number and len(texts) > MAX_NAMED:
-        return f"{factor.name} ({len(texts):,} values from {texts[0]} to {texts[-1]})"
-    return f"{factor.name} ({joined(texts)})"
+        return f"{factor.short_name} ({len(texts):,} values from {texts[0]} to {texts[-1]})"
+    return f"{factor.short_name} ({joined(texts)})"
 
 
 def _on_effects(sweep: Sweep, alpha: float) -> Iterator[Sentence]:

@@ -23,7 +23,8 @@ Terms
 The order of events
 -------------------
 
-1. `layout` finds the factors, and decides whether the points are a grid or scattered.
+1. `layout` finds the factors, and decides whether the points are a grid or scattered. `scenarios`
+   makes the parts of a study a factor.
 2. `analysis.sweep_of` has each outcome tested: block by block by `grid`, with the weights of `contrasts` and the
    noise of `estimates`, or else by `scattered`. `two_groups` looks for runs that split in two.
 3. `analysis` adjusts the p-values of all effects as one family, and withdraws the shapes of those

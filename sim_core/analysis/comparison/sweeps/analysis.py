@@ -126,9 +126,8 @@ def _without_idle_groups(response: Response) -> Response:
 def _with_companions(layout: Layout, effect: FactorEffect) -> FactorEffect:
     if not layout.companions or not effect.is_shown:
         return effect
-    caution = Caution(
-        f"the points also differ in {some(layout.companions)}", ", which may be the cause"
-    )
+    names = some(list(map(layout.short_name, layout.companions)))
+    caution = Caution(f"the points also differ in {names}", ", which may be the cause")
     return replace(effect, cautions=(caution, *effect.cautions))
 
 

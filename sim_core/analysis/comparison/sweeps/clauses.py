@@ -76,7 +76,7 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
         first, last = claim.thresholds
         partner = layout.factor(first.factor)
         parts.append(
-            f"and sooner where {partner.name} is {value_in_words(partner, first.level)} ({_stretch(factor, first.stretch)}) "
+            f"and sooner where {partner.short_name} is {value_in_words(partner, first.level)} ({_stretch(factor, first.stretch)}) "
             f"than where it is {value_in_words(partner, last.level)} ({_stretch(factor, last.stretch)})"
         )
     most = claim.strongest
@@ -84,7 +84,7 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
         partner = layout.factor(most.factor)
         span = " to ".join(distinct([most.start, most.end]))
         parts.append(
-            f"and most where {partner.name} is {value_in_words(partner, most.level)} ({span})"
+            f"and most where {partner.short_name} is {value_in_words(partner, most.level)} ({span})"
         )
     return ", ".join(parts)
 
@@ -112,8 +112,8 @@ def means_in_words(factor: Factor, claim: CurveClaim) -> str:
 
 def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tuple[str, str]:
     values = distinct([mean.value for mean in claim.landmarks])
-    name = factor.name
-    at = [f"{v} at {factor.text(m.level)}" for v, m in zip(values, claim.landmarks, strict=True)]
+    name = factor.short_name
+    at = [f"{v} {factor.at(m.level)}" for v, m in zip(values, claim.landmarks, strict=True)]
     slightly = " slightly" if is_small else ""
     if claim.shape in MONOTONE_SHAPES:
         overall = " overall" if claim.is_overall else ""
@@ -129,7 +129,15 @@ def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tu
         highest = "is highest or nearly so" if claim.has_close_rival else "is highest"
         return f"{highest} with {name} {factor.text(claim.turn)}", aside
     verb = _without_direction(factor, has_waves=claim.has_waves)
-    return f"{verb}{slightly} with {name}", "from {} to {}".format(*at) if at else ""
+    ends = "from {} to {}".format(*at) if at else ""
+    return f"{verb}{slightly} with {name}", means_of_parts(factor, claim) or ends
+
+
+def means_of_parts(factor: Factor, claim: CurveClaim) -> str:
+    """Return `69 in untouched, 59 in grazed, 42 in burnt`, or an empty string for any other factor."""
+    means = claim.of_each_part
+    texts = distinct([mean.value for mean in means]) if means else []
+    return ", ".join(f"{text} {factor.at(m.level)}" for text, m in zip(texts, means, strict=True))
 
 
 def _without_direction(factor: Factor, *, has_waves: bool) -> str:
@@ -143,7 +151,7 @@ def condition_in_words(layout: Layout, condition: Condition) -> str:
     factor = layout.factor(condition.factor)
     *others, last = map(factor.text, condition.levels)
     if not others:
-        return f"{factor.name} is {last}"
+        return f"{factor.short_name} is {last}"
     codes = [factor.levels.index(level) for level in condition.levels]
     starts = [code for code in codes if code - 1 not in codes]
     ends = [code for code in codes if code + 1 not in codes]
@@ -152,11 +160,11 @@ def condition_in_words(layout: Layout, condition: Condition) -> str:
             " to ".join(factor.text(factor.levels[code]) for code in sorted({start, end}))
             for start, end in zip(starts, ends, strict=True)
         )
-        return f"{factor.name} is {' or '.join(ranges)}"
+        return f"{factor.short_name} is {' or '.join(ranges)}"
     excluded = [factor.text(level) for level in factor.levels if level not in condition.levels]
     if len(others) >= MAX_LISTED and len(excluded) <= len(others):
-        return f"{factor.name} is not {' or '.join(excluded)}"
-    return f"{factor.name} is {', '.join(others)} or {last}"
+        return f"{factor.short_name} is not {' or '.join(excluded)}"
+    return f"{factor.short_name} is {', '.join(others)} or {last}"
 
 
 def _stretch(factor: Factor, stretch: Stretch) -> str:
@@ -176,8 +184,8 @@ def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
     if [each.factor for each in claim.where] == [partner.name]:  # the brackets give the two ends
         where = ""
     return (
-        f"{claim.shape} at a {side} {factor.name} as {partner.name} rises {where}"
-        f"(at {factor.text(first)} where {partner.name} is {value_in_words(partner, low)}, "
+        f"{claim.shape} at a {side} {factor.short_name} as {partner.short_name} rises {where}"
+        f"(at {factor.text(first)} where {partner.short_name} is {value_in_words(partner, low)}, "
         f"and at {factor.text(last)} where it is {value_in_words(partner, high)})"
     )
 
@@ -185,7 +193,7 @@ def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
 def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
     """Return the predicate that names the highest or the lowest point."""
     factors = (layout.factors[axis] for axis in layout.order_of_sweep)
-    settings = ", ".join(f"{f.name} {f.text(extreme.settings[f.name])}" for f in factors)
+    settings = ", ".join(f"{f.short_name} {f.text(extreme.settings[f.name])}" for f in factors)
     most = "highest" if extreme.shape == Shape.PEAKS else "lowest"
     return f"is {most} at {settings} ({plain(extreme.value)})"
 
@@ -196,15 +204,15 @@ def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -
     shape = effect.shape
     interacts = any(len(e.factors) == 2 and factor.name in e.factors for e in response.shown)
     if shape in MONOTONE_SHAPES:
-        words = f"{shape} with {factor.name}"
+        words = f"{shape} with {factor.short_name}"
         if interacts:
             words += " on average"
     elif shape in TURNS and not interacts:
         turn = (max if shape == Shape.PEAKS else min)(effect.means, key=lambda mean: mean.value)
-        words = f"{shape} near {factor.name} {plain(turn.level)}"
+        words = f"{shape} near {factor.short_name} {plain(turn.level)}"
     else:
         means = np.array([mean.value for mean in effect.means])
-        words = f"{_without_direction(factor, has_waves=has_waves(means))} with {factor.name}"
+        words = f"{_without_direction(factor, has_waves=has_waves(means))} with {factor.short_name}"
     share = percent(round(effect.share, 2)) if effect.share >= 0.01 else "under 1 %"
     words += f" ({share} of the variance)"
     if effect.jump:

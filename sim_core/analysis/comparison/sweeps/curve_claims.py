@@ -71,6 +71,8 @@ class CurveClaim:
     has_waves: bool = False
     quoted_where: tuple[Condition, ...] = ()
     """The lines from which `landmarks` come, if other lines of the claim lack one of these values."""
+    of_each_part: tuple[Mean, ...] = ()
+    """If the factor is the parts of a study and they are few, the mean of each."""
 
     @property
     def conditions(self) -> set[str]:

@@ -6,6 +6,8 @@ design, parts, named points or another program's table. Not every setting that v
 - A setting that is derived from swept ones is none. A point records its interpolations, and the labels
   of a plain sweep name what was swept. Otherwise a setting is dropped only if it just renames another,
   or belongs to a named choice (`factors_of`).
+- If the parts of a study cover the same grid, `part` replaces the settings that it determines
+  (`scenarios.py`).
 - Of numbers that vary in step, only the first is a factor. The others are its *companions*. No test
   can tell their effects apart, so each finding gets a caution that names them.
 
@@ -34,6 +36,7 @@ from quorumlab.sim_core.analysis.comparison.factors import (
     with_formulas,
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, blocks_of, is_complete
+from quorumlab.sim_core.analysis.comparison.sweeps.scenarios import as_scenarios
 
 FRAGMENTED = 0.25
 """Points are scattered if their lines fall into so many further blocks for each point, as by chance."""
@@ -108,32 +111,51 @@ class Layout:
         """Return a factor by its name."""
         return self.factors[self.axis(name)]
 
+    def short_name(self, name: str) -> str:
+        """Return the name that a sentence has for a factor or a companion."""
+        return self.factors[0].names.short(name)
+
+    @property
+    def of_parts(self) -> Factor | None:
+        """The factor whose values are the parts of the study, if there is one."""
+        return next((factor for factor in self.factors if factor.is_of_parts), None)
+
     def down_and_across(self, first: int, second: int) -> list[int]:
         """Order two factors for a table. Results play no part, so that an edit does not turn it."""
         return sorted((first, second), key=lambda k: (-len(self.factors[k].levels), k))
 
     def settings(self, cell: int) -> str:
         """Return the values of a cell in words."""
-        return ", ".join(f"{f.name} {f.text(f.values[cell])}" for f in self.factors)
+        return ", ".join(f"{f.short_name} {f.text(f.values[cell])}" for f in self.factors)
 
 
 def layout_of(
-    points: Sequence[PointResult], *, is_sampled: bool = False, among: Sequence[PointResult] = ()
+    points: Sequence[PointResult],
+    *,
+    is_sampled: bool = False,
+    among: Sequence[PointResult] = (),
+    by_parts: bool = True,
 ) -> Layout | None:
     """Return the layout of points, or None if they cannot tell their factors apart.
 
-    If the points are a slice, `among` has all points of their study.
+    If the points are a slice, `among` has all points of their study. Without `by_parts`, all factors
+    are settings.
     """
     has_parts = any(point.parts for point in points)
     given = with_formulas(list(_as_each_part_has_them(points, among or points)))
     if _identify(varying_factors(given)):
         points = given
+    scenarios = as_scenarios(points) if by_parts and has_parts else None
+    as_given = points
+    points = scenarios or points
     labels = [point.label for point in points]
     swept = [f for f in varying_factors(points) if not has_parts and _is_in_labels(f, labels)]
     # The values that are derived from swept ones are no factors of their own.
     factors = swept if _identify(swept) else factors_of(points, keeps_groups=True)
     candidates = factors if factors is swept else varying_factors(points)
     factors = _without_companions(factors)
+    if scenarios:
+        factors[0] = replace(factors[0], is_of_parts=True)
     companions = tuple(f.name for f in candidates if f.is_number and f not in factors)
     if not _identify(factors) or any(
         len(f.levels) > MAX_TEXTS and not f.is_number for f in factors
@@ -158,8 +180,8 @@ def layout_of(
     if is_grid:
         return grid
     controls = _controls(labels, factors)
-    sample = [point for point in points if point.label not in controls]
-    if controls and (layout := layout_of(sample, is_sampled=is_sampled)):
+    sample = [point for point in as_given if point.label not in controls]
+    if controls and (layout := layout_of(sample, is_sampled=is_sampled, by_parts=by_parts)):
         return replace(layout, controls=(*controls, *layout.controls))
     if is_few:
         return None
@@ -258,5 +280,5 @@ def _with_absent_values(factors: Sequence[Factor]) -> tuple[list[int], list[Fact
                 for level in (levels if row[axis] is None else [row[axis]])
             ]
     columns = zip(*(row for _, row in cells), strict=True)
-    filled = [Factor(f.name, values) for f, values in zip(factors, columns, strict=True)]
+    filled = [replace(f, values=values) for f, values in zip(factors, columns, strict=True)]
     return [place for place, _ in cells], filled

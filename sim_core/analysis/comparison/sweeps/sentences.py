@@ -56,7 +56,7 @@ def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: b
         found = Description({}, None)
         clauses = _of_sample(layout, response)
     parts = list(clauses.values())[:MAX_CLAUSES]
-    rest = list(clauses)[MAX_CLAUSES:]
+    rest = list(map(layout.short_name, clauses))[MAX_CLAUSES:]
     if rest:
         parts.append(f"depends less on {some(rest)}")
     if found.extreme is not None:
@@ -64,7 +64,7 @@ def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: b
     pairs = [pair for pair in pairs if pair.share >= NOTABLE or not parts]
     if pairs:
         parts.append(_on_pairs(layout, pairs, is_first=not parts))
-    parts += _on_other_factors(response) if parts else [_without_effects(response)]
+    parts += _on_other_factors(layout, response) if parts else [_without_effects(response)]
     text = f"{as_subject(response.column.words)}{when} {'; '.join(parts)}"
     if response.limit is not None:
         text += f". {response.limit:,} is the limit of steps"
@@ -100,7 +100,7 @@ def _of_sample(layout: Layout, response: Response) -> dict[str, str]:
 
 
 def _on_pairs(layout: Layout, pairs: Sequence[FactorEffect], *, is_first: bool) -> str:
-    both = "{} and {}".format(*pairs[0].factors)
+    both = "{} and {}".format(*map(layout.short_name, pairs[0].factors))
     text = f"depends on {both} together" if is_first else f"{both} interact"
     if not layout.is_grid:
         text += f" ({percent(round(pairs[0].share, 2))})"
@@ -117,14 +117,15 @@ def _without_effects(response: Response) -> str:
     )
 
 
-def _on_other_factors(response: Response) -> Iterator[str]:
+def _on_other_factors(layout: Layout, response: Response) -> Iterator[str]:
     involved = {
         name for effect in (*response.shown, *response.unconfirmed) for name in effect.factors
     }
     others: dict[str, list[str]] = {}
     for effect in response.effects:
         if len(effect.factors) == 1 and effect.factors[0] not in involved:
-            others.setdefault(absence_in_words([effect]), []).append(effect.factors[0])
+            name = layout.short_name(effect.factors[0])
+            others.setdefault(absence_in_words([effect]), []).append(name)
     return (f"{words} of {some(names)}" for words, names in others.items())
 
 
@@ -141,14 +142,14 @@ def absence_in_words(effects: Sequence[FactorEffect]) -> str:
 def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
     """Return a sentence on any single effect."""
     layout = sweep.layout
-    names = " and ".join(effect.factors)
+    names = " and ".join(map(layout.short_name, effect.factors))
     if len(effect.factors) == 2:
         return f"{names} interact" if effect.is_shown else f"{names} have no clear interaction"
     if not effect.is_shown:
         return f"{names} has {absence_in_words([effect])} on average"
     response = next(r for r in (*sweep.responses, *sweep.further) if r.metric == effect.metric)
     if layout.is_grid:
-        claims = claims_on(response, layout.axis(names))
+        claims = claims_on(response, layout.axis(effect.factors[0]))
         clause = clause_of_claims(layout, claims, is_small=effect.is_small)
     else:
         clause = clause_of_effect(layout, response, effect)
@@ -177,7 +178,7 @@ def on_groups(sweep: Sweep, response: Response) -> str:
         n = next(place for place, level in enumerate(none) if level in above)
         if n:
             preposition = side if n > 1 else "at"
-            where = f"{preposition} {factor.name} {factor.text(none[n - 1])}"
+            where = f"{preposition} {factor.short_name} {factor.text(none[n - 1])}"
             return f"{text}. No run exceeds {cut:,.12g} {where}"
     return text
 
@@ -188,7 +189,8 @@ def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
     untold = [response for response in untold if not response.repeats]
     found = [response for response in untold if response.has_finding]
     if found:
-        factors = dict.fromkeys(name for r in found for e in r.shown for name in e.factors)
+        involved = (name for r in found for e in r.shown for name in e.factors)
+        factors = dict.fromkeys(map(sweep.layout.short_name, involved))
         names = some([response.metric for response in found])
         verb = "depends" if len(found) == 1 else "depend"
         causes = " or ".join(factors) if 0 < len(factors) < 4 else "the factors"
@@ -225,7 +227,7 @@ def on_nearest(sweep: Sweep) -> Iterator[str]:
     tested = [(e.p_holm, r, e) for r in sweep.responses for e in r.effects if e.p_holm is not None]
     for p, response, effect in sorted(tested, key=lambda each: each[0])[:1]:
         if response.column.alpha <= p < NEAR * response.column.alpha:
-            factors = " and ".join(effect.factors)
+            factors = " and ".join(map(sweep.layout.short_name, effect.factors))
             yield (
                 f"The effect of {factors} on {response.metric} comes nearest to a finding "
                 f"({probability(p)}, allowing for the other tests)."
@@ -308,6 +310,6 @@ def _range(factor: Factor, codes: Sequence[int], most: float) -> str:
     """Name some values of a factor, if they span at most this share of all."""
     first, last = (factor.text(factor.levels[code]) for code in (codes[0], codes[-1]))
     if len(codes) == 1:
-        return f"{factor.name} {first}"
+        return f"{factor.short_name} {first}"
     is_part = factor.is_number and codes[-1] - codes[0] + 1 <= most * len(factor.levels)
-    return f"{factor.name} {first} to {last}" if is_part else ""
+    return f"{factor.short_name} {first} to {last}" if is_part else ""

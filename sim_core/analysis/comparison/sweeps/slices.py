@@ -97,6 +97,7 @@ DOUBT = 0.4
 """A rise is "overall" unless an interval with this error rate rules out a setback."""
 MAX_CLAIMS = 3
 FEWEST_ON_A_RIDGE = 3
+MAX_QUOTED_PARTS = 6
 
 
 def description_of(sweep: Sweep, response: Response) -> Description:
@@ -350,6 +351,7 @@ class _Describer:
             and self._factor.is_number
             and has_waves(curve.judged.values),
             quoted_where=tuple(starmap(Condition, curve.quoted_only_where(places).items())),
+            of_each_part=self._of_each_part(curve),
         )
         if shape == Shape.DIFFERS and turn is not None:
             # Slices whose best values cannot be told apart are joined, so that noise is not told as
@@ -375,6 +377,13 @@ class _Describer:
             if jump and all(holds(jump, part, doubt=1) for part in parts):
                 claim = replace(claim, stretches=(jump,))
         return self._with_differences(claim, curve, (places[0], places[-1]))
+
+    def _of_each_part(self, curve: Curve) -> tuple[Mean, ...]:
+        """Return the means of a few scenarios, unless some of their points have no result."""
+        is_few = self._factor.is_of_parts and len(curve.levels) <= MAX_QUOTED_PARTS
+        if not (is_few and is_complete(self._surface.codes)):
+            return ()
+        return tuple(map(Mean, curve.levels, (curve.means.values * self._surface.scale).tolist()))
 
     def _has_exception(self, kind: Kind, curve: Curve, n_checked: int) -> bool:
         """Return whether a single line of the grid clearly contradicts a claim.
