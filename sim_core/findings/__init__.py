@@ -22,6 +22,7 @@ The builders
 - `of_study` puts a study's own figures in the place of the default charts.
 - `of_changes`: what an edit has done. `of_inputs`: which inputs matter.
 - `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
+  `terms` marks the names in a table, so that the report and the paper can show the study's titles.
 - `figures` computes the tables of figures, and `charts` draws them and the other charts.
 - `prose` has the parts of the text on methods for a paper.
 

@@ -52,6 +52,11 @@ from quorumlab.sim_core.findings.point_tables import (
 from quorumlab.sim_core.findings.shapes_table import shapes_table
 from quorumlab.sim_core.findings.sweep_tables import effects_table, glance_at
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.findings.terms import (
+    phrase,
+    point_term,
+    result_term,
+)
 from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.text.escaping import for_file
 
@@ -204,11 +209,11 @@ def _with_settings(answer: Answer, labels: Sequence[str], records: Sequence[RunR
 def ranking_table(ranking: Ranking, n_rows: int = MAX_ROWS) -> ReportTable:
     """Return the table of a ranking."""
     rows = [
-        Row(label, cells, "good" if standing.can_be_best else "")
+        Row(point_term(label), cells, "good" if standing.can_be_best else "")
         for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
     ]
     few = f"the best {n_rows} of {len(rows):,} points; use --json for all"
-    title = f"Ranking by {ranking.metric}"
+    title = phrase("Ranking by {}", result_term(ranking.metric))
     return ReportTable(title, RANKING_HEADS, rows[:n_rows], few if rows[n_rows:] else "")
 
 
@@ -217,9 +222,11 @@ def comparisons_of(report: Report) -> list[ReportTable]:
     tables = []
     figures = figures_of(report)
     for part in comparison_tables(report):
+        is_of_point = part.first == "metric"
+        subject = point_term(part.subject) if is_of_point else result_term(part.subject)
         rows = [
             Row(
-                getattr(c, part.first),
+                result_term(c.metric) if is_of_point else point_term(c.point),
                 [size_of(c), *(figure(c) for figure in figures.values()), short_verdict(c)],
                 MARKS[c.verdict][1] if c.is_finding else "",
             )
@@ -228,7 +235,7 @@ def comparisons_of(report: Report) -> list[ReportTable]:
         few = f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
         tables.append(
             ReportTable(
-                f"{part.subject} against {report.baseline}",
+                phrase("{} against {}", subject, point_term(report.baseline)),
                 (part.first, "n", *figures, "verdict"),
                 rows,
                 few if len(rows) < len(part.rows) else "",
@@ -245,7 +252,10 @@ def percentile_tables(report: Report) -> Iterator[ReportTable]:
         few = (
             f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
         )
-        cells = [Row(name, rest) for name, *rest in rows[:MAX_ROWS]]
+        cells = [
+            Row(result_term(metric), [point_term(label), *rest])
+            for metric, label, *rest in rows[:MAX_ROWS]
+        ]
         yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, few)
 
 
@@ -256,12 +266,12 @@ def further_tables(report: Report) -> Iterator[ReportTable]:
     if found is not None and found.is_priced:
         cells = [
             Row(
-                o.label,
+                point_term(o.label),
                 [
                     plain(found.means(o)[0]),
                     f"{found.means(o)[1]:,.5g}",
                     "{} ({})".format(*found.price(o)).removesuffix(" ()"),
-                    f"dominated by {o.dominated_by}"
+                    phrase("dominated by {}", point_term(o.dominated_by))
                     if o.dominated_by
                     else "on the frontier"
                     if o.is_on_frontier
@@ -270,5 +280,6 @@ def further_tables(report: Report) -> Iterator[ReportTable]:
             )
             for o in found.options[:MAX_ROWS]
         ]
-        heads = ("point", *found.metrics, "cost per unit", "verdict")
-        yield ReportTable("{} against {}".format(*found.metrics), heads, cells)
+        metrics = list(map(result_term, found.metrics))
+        heads = ("point", *metrics, "cost per unit", "verdict")
+        yield ReportTable(phrase("{} against {}", *metrics), heads, cells)

@@ -10,6 +10,12 @@ from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, 
 from quorumlab.sim_core.analysis.intervals import in_words, mean_cell, means_title, shown_metrics
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.findings.terms import (
+    factor_term,
+    point_term,
+    result_term,
+    value_term,
+)
 from quorumlab.sim_core.metrics.meanings import Meanings
 
 MAX_FACTORS = 4
@@ -24,7 +30,7 @@ def are_numbered(labels: Sequence[str]) -> bool:
 
 def settings_in_words(factors: Sequence[Factor], index: int) -> str:
     """Return what sets a point apart from the others."""
-    return ", ".join(f"{f.name} {f.text(f.values[index])}" for f in factors[:MAX_FACTORS])
+    return ", ".join(f"{f.short_name} {f.text(f.values[index])}" for f in factors[:MAX_FACTORS])
 
 
 def main_means(results: ExperimentResults) -> list[ReportTable]:
@@ -49,7 +55,7 @@ def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     metrics = list(dict.fromkeys([*shown_metrics(intervals, meanings), *main]))
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
     title = means_title([p.intervals for p in points])
-    heads = [*map(meanings.heading, metrics)]
+    heads = [result_term(metric, meanings.heading(metric)) for metric in metrics]
     table = _table_of_points(title, heads, rows, points, "runs.parquet")
     others = {name for point in points for name in point.intervals} - set(metrics)
     if others:
@@ -69,8 +75,10 @@ def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:
     factors = factors_of(points)
     if not factors:
         return []
-    rows = [[f.text(f.values[index]) for f in factors] for index in range(len(points[:MAX_ROWS]))]
-    names = [factor.name for factor in factors]
+    rows = [
+        [value_term(f, f.values[index]) for f in factors] for index in range(len(points[:MAX_ROWS]))
+    ]
+    names = [factor_term(factor.name) for factor in factors]
     return [_table_of_points("Settings of each point", names, rows, points, "config.yaml")]
 
 
@@ -82,6 +90,6 @@ def _table_of_points(
     file: str,
 ) -> ReportTable:
     """Return a table with a row for each of the first points; `file` has all of them."""
-    rows = [Row(point.label, row) for point, row in zip(points, cells, strict=False)]
+    rows = [Row(point_term(point.label), row) for point, row in zip(points, cells, strict=False)]
     few = f"the first {len(rows)} of {len(points):,} points; see {file} for all"
     return ReportTable(title, ("point", *heads), rows, few if len(rows) < len(points) else "")

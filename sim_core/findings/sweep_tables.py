@@ -18,11 +18,21 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
 )
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.comparison.sweeps.clauses import condition_in_words
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_PANELS, Response, Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import (
+    MAX_PANELS,
+    FactorEffect,
+    Response,
+    Sweep,
+)
 from quorumlab.sim_core.analysis.comparison.sweeps.joining import conditions_of_block
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups, varying_axes
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.findings.terms import (
+    factor_term,
+    phrase,
+    result_term,
+)
 
 BAR = 24
 BLOCKS = "▁▂▃▄▅▆▇█"
@@ -93,7 +103,7 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
     ]
     title = "Means, ± their 95 % margin of error" if "±" in heads else "Means"
     optional = ["", *(response.metric for response in reversed(shown[MAX_WITH_MARGINS:])), "±"]
-    return ReportTable(title, [factor.name, *heads], rows, optional=optional)
+    return ReportTable(title, [factor.short_name, *heads], rows, optional=optional)
 
 
 def _beside(
@@ -144,18 +154,18 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
         Row(down.text(level), texts[start : start + width], values=means[start : start + width])
         for level, start in zip(down.levels, range(0, len(groups), width), strict=True)
     ]
-    over = f" over all {some([other.name for other in others])}" if others else ""
+    over = f" over all {some([other.short_name for other in others])}" if others else ""
     name = f"Means of {first.column.words}" if first.column.is_derived else f"Mean {first.metric}"
     if first.column.is_derived and others:
         over = f", and{over}"
-    title = f"{name}{over}, with a column for each {across.name}"
+    title = f"{name}{over}, with a column for each {across.short_name}"
     # A point that two parts share has a cell in each of them, and needs no explanation.
     cells = Counter(zip(layout.labels, layout.parts or layout.labels, strict=True))
     if repeated := list(dict.fromkeys(label for (label, _), n in cells.items() if n > 1)):
         title += (
             f". The mean of {some(repeated)} is repeated for each value of a setting that it lacks"
         )
-    return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)
+    return ReportTable(title, [down.short_name, *map(across.text, across.levels)], rows)
 
 
 def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
@@ -183,8 +193,10 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
         where = " and ".join(condition_in_words(sweep.layout, each) for each in conditions)
         line = "".join(BLOCKS[round(7 * _part(value, min(every), max(every)))] for value in values)
         ends = [f"{values[k]:z{form}} at {curve.factor.text(curve.levels[k])}" for k in (0, -1)]
-        name = f"{curve.factor.name}, where {where}" if where else curve.factor.name
-        averaged = [factors[k].name for k in varying_axes(codes[curve.cells]) if k != curve.axis]
+        name = f"{curve.factor.short_name}, where {where}" if where else curve.factor.short_name
+        averaged = [
+            factors[k].short_name for k in varying_axes(codes[curve.cells]) if k != curve.axis
+        ]
         if averaged:
             name += f" (mean over {some(averaged)})"
         rows.append(Row(name, [ends[0], line[:BAR], ends[1]]))
@@ -206,7 +218,7 @@ def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
         )
         span = " to ".join(distinct([min(values), max(values)]))
         share = percent(round(effect.share, 2))
-        rows.append(Row(factor.name, [next(ends), line[:BAR], next(ends), span, share]))
+        rows.append(Row(factor.short_name, [next(ends), line[:BAR], next(ends), span, share]))
     some_only = f" (the strongest {len(rows)} of {len(alone)})" if len(rows) < len(alone) else ""
     heads = "factor", "from", "", "to", first.metric, "share of the variance"
     return ReportTable(f"Mean {first.metric} over each factor by itself{some_only}", heads, rows)
@@ -216,13 +228,18 @@ def _part(value: float, low: float, high: float) -> float:
     return float((value / 2 - low / 2) / (high / 2 - low / 2)) if high > low else 0.0
 
 
+def _factors_of(sweep: Sweep, effect: FactorEffect) -> str:
+    terms = [factor_term(name, sweep.layout.short_name(name)) for name in effect.factors]
+    return phrase(" × ".join("{}" for _ in terms), *terms)
+
+
 def effects_table(sweep: Sweep) -> ReportTable:
     """Return the effect of each factor on each metric that varies, and the interactions that are shown."""
     rows = [
         Row(
-            effect.metric,
+            result_term(effect.metric),
             [
-                " × ".join(effect.factors),
+                _factors_of(sweep, effect),
                 percent(round(effect.share, 3)),
                 "not tested" if effect.p_holm is None else probability(effect.p_holm),
                 f"{effect.shape} (caution)" if effect.cautions else str(effect.shape),

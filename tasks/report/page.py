@@ -13,8 +13,8 @@ import json
 import shlex
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
-from functools import cache
+from dataclasses import dataclass, replace
+from functools import cache, cached_property
 from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -34,6 +34,8 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import MARKS
 from quorumlab.sim_core.findings.of_study import FIGURES
 from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of
+from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.report.methods import Methods, methods_of
@@ -66,6 +68,17 @@ class ReportData:
     """Notes on how a table from another program was read."""
     plot_command: str = ""
     """The beginning of a command that draws a chart of these runs."""
+
+    @cached_property
+    def titles(self) -> Titles:
+        """Gives a table the study's titles."""
+        outcomes = self.findings.outcomes
+        return Titles(outcomes.records if outcomes else self.records)
+
+    @cached_property
+    def tables(self) -> list[ReportTable]:
+        """The tables of the findings, with the study's titles."""
+        return list(map(self.titles.with_titles, self.findings.tables))
 
 
 def report_data(
@@ -129,6 +142,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     )
     has_settings = report is not None or not are_numbered(subject.labels)
     first_runs = list({record.label: record for record in subject.records}.values())
+    settings = settings_of(point_results(subject.labels, first_runs)) if has_settings else []
     style = _read_asset("report.css")
     if pictures:
         from quorumlab.sim_core.findings.charts.theme import dark_style
@@ -154,7 +168,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         views=views,
         scripts=[*scripts, _read_asset("sorting.js")],
         style=style,
-        found=findings,
+        found=replace(findings, tables=subject.tables),
         marks=MARKS,
         max_findings=MAX_SENTENCES,
         tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)
@@ -168,7 +182,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         min_mean=MIN_MEAN,
         power=POWER,
         version=version("quorumlab"),
-        settings=settings_of(point_results(subject.labels, first_runs)) if has_settings else [],
+        settings=list(map(subject.titles.with_titles, settings)),
     )
 
 

@@ -32,12 +32,12 @@ def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
     Each file begins with the provenance line `origin`.
     """
     latex = []
-    for number, table in enumerate(chain.from_iterable(map(in_parts, subject.findings.tables)), 1):
+    for number, table in enumerate(chain.from_iterable(map(in_parts, subject.tables)), 1):
         latex.append(table_in_latex(table))
         if number % TABLES_PER_PAGE == 0:
             latex[-1] += "\n\\clearpage"
     texts = {
-        "tables.md": list(map(table_in_markdown, subject.findings.tables)),
+        "tables.md": list(map(table_in_markdown, subject.tables)),
         "tables.tex": latex,
     }
     if subject.methods is not None:

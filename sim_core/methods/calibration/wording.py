@@ -12,7 +12,17 @@ from quorumlab.sim_core.findings.charts.sections import Section
 from quorumlab.sim_core.findings.findings import Findings, NextStep
 from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words, joined, span_of
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
-from quorumlab.sim_core.methods.calibration.findings import HEADS, Calibration, RoundProgress, short
+from quorumlab.sim_core.findings.terms import (
+    factor_term,
+    result_term,
+)
+from quorumlab.sim_core.methods.calibration.findings import (
+    HEADS,
+    Calibration,
+    Estimate,
+    RoundProgress,
+    short,
+)
 from quorumlab.sim_core.methods.wording import as_limitation
 from quorumlab.sim_core.text.escaping import csv_lines, mlflow_keys
 
@@ -72,12 +82,16 @@ def _round_metrics(found: RoundProgress, keys: Mapping[str, str]) -> dict[str, f
     return {name: value for name, value in figures.items() if value is not None}
 
 
+def _row_of(estimate: Estimate) -> Row:
+    name, *cells = estimate.cells
+    return Row(name if estimate.is_noise else factor_term(estimate.key, name), cells)
+
+
 def _tables(fit: Calibration) -> Iterator[ReportTable]:
-    cells = [each.cells for each in fit.estimates]
-    yield ReportTable("Fitted parameters", HEADS, [Row(name, rest) for name, *rest in cells])
+    yield ReportTable("Fitted parameters", HEADS, list(map(_row_of, fit.estimates)))
     rows = [
         Row(
-            each.metric,
+            result_term(each.metric),
             [
                 "" if each.time is None else f"{each.time:g}",
                 f"{each.observed:,.6g}",

@@ -5,17 +5,23 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
-from quorumlab.sim_core.analysis.comparison.factors import factors_of_runs
+from quorumlab.sim_core.analysis.comparison.factors import Factor, factors_of_runs
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.intervals import in_words
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.point_tables import settings_in_words
 from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words, joined
 from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.findings.terms import (
+    factor_term,
+    result_term,
+    value_term,
+)
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.search.report import Optimisation, verdict
 from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
+from quorumlab.sim_core.runs.point_values import plain_name
 
 MAX_ROWS = 10
 MAX_FAILED = 5
@@ -82,12 +88,16 @@ def shown_trials(found: Optimisation) -> list[Trial]:
 def best_trials(found: Optimisation) -> ReportTable:
     """Return a table of the best trials with their settings and results."""
     shown = shown_trials(found)
-    heads = ["trial", *short_keys(found.keys)]
+    heads = ["trial", *map(factor_term, found.keys, short_keys(found.keys))]
+    factors = [
+        Factor(plain_name(key), tuple(trial.row[place] for trial in shown))
+        for place, key in enumerate(found.keys)
+    ]
     rows = []
     for metric in found.aim.metrics:
-        heads += [metric, "fresh"] if found.fresh else [metric]
+        heads += [result_term(metric), "fresh"] if found.fresh else [result_term(metric)]
     for trial in shown:
-        cells = [f"{v:.4g}" if isinstance(v, float) else str(v) for v in trial.row]
+        cells = list(map(_cell, factors, trial.row))
         for metric in found.aim.metrics:
             cells.append(in_words(trial.means.get(metric)))
             if found.fresh:
@@ -95,6 +105,12 @@ def best_trials(found: Optimisation) -> ReportTable:
         rows.append(Row(trial.label, cells, "good" if trial == found.best else ""))
     few = f" ({len(shown)} of {len(found.trials)})" if len(shown) < len(found.trials) else ""
     return ReportTable(f"trials{few}: mean ± 95 % confidence interval", heads, rows)
+
+
+def _cell(factor: Factor, value: object) -> str:
+    if isinstance(value, float):
+        return f"{value:.4g}"
+    return value_term(factor, value, str(value))
 
 
 def short_keys(keys: Sequence[str]) -> list[str]:

@@ -8,6 +8,11 @@ from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
 from quorumlab.sim_core.findings.prose import Cited, Sentence
 from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.findings.terms import (
+    factor_term,
+    phrase,
+    result_term,
+)
 from quorumlab.sim_core.methods.sensitivity.stored import (
     HEADINGS,
     Sensitivity,
@@ -28,10 +33,8 @@ def sensitivity_answer(found: Sensitivity, n_metrics: int = MAX_METRICS) -> Answ
     notes = []
     for metric, (variance, factors) in list(found.metrics.items())[:n_metrics]:
         rows = by_importance(factors)
-        sizes = {key.removeprefix("parameters."): main_figure(row) for key, row in rows}
-        vague = {
-            f.factor.removeprefix("parameters.") for f in factors if getattr(f, "needs_samples", 0)
-        }
+        sizes = {found.names.short(key): main_figure(row) for key, row in rows}
+        vague = {found.names.short(f.factor) for f in factors if getattr(f, "needs_samples", 0)}
         known = {n: size for n, size in sizes.items() if size.value is not None and n not in vague}
         unknown = [name for name in sizes if name not in known]
         is_share = found.design.kind == "saltelli"
@@ -66,9 +69,13 @@ def sensitivity_tables(found: Sensitivity) -> Iterator[ReportTable]:
     """Yield the figures of each factor, a table for each metric."""
     for metric, (_, factors) in found.metrics.items():
         figures = by_importance(factors)
-        rows = [Row(key.removeprefix("parameters."), cells_of(own)) for key, own in figures]
+        rows = [
+            Row(factor_term(key, key.removeprefix("parameters.")), cells_of(own))
+            for key, own in figures
+        ]
         heads = ["factor", *(HEADINGS[field] for field in figures[0][1])]
-        yield ReportTable(f"Sensitivity of {metric}, with 95 % intervals", heads, rows)
+        title = phrase("Sensitivity of {}, with 95 % intervals", result_term(metric))
+        yield ReportTable(title, heads, rows)
 
 
 def on_sensitivity(found: Sensitivity) -> Sentence:
