@@ -32,6 +32,9 @@ class RunData:
         steps. Columns are named after the parameters and results. If a result has the same name as
         a swept parameter, the parameter's column is named `parameters.NAME`.
 
+        The last columns are `part`, if the study has parts, and the results that the model has not
+        collected itself, such as named outcomes and the results of reporters.
+
         Examples:
             >>> load("tills").to_frame().groupby("tills")["wait"].count().to_dict()
             {1: 10, 2: 10, 3: 10}
@@ -51,6 +54,7 @@ class RunData:
         """Return one of the model's tables, concatenated over all finished runs.
 
         The columns `label` and `replicate` and the swept parameters identify the run of each row.
+        The last columns have those parameters again without the prefix `parameters.`, and `part`.
 
         Args:
             name: `"agents"`, `"model"`, or the name of a table that the model fills or returns.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX, under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.text.escaping import as_text, fits_one_column
 
 if TYPE_CHECKING:
@@ -72,6 +73,22 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
             values = _in_one_type(values)
         columns[name] = pd.Series(values)
     return pd.DataFrame(columns)
+
+
+def plain_factors(records: Sequence[RunRecord], taken: Collection[str]) -> pd.DataFrame:
+    """Return a row per run with the swept and drawn settings by their plain names.
+
+    These are further columns for a table that has the columns `taken`. If a plain name is among those, the
+    setting keeps its key. If that is taken too, the table has the setting already.
+    """
+    import pandas as pd
+
+    columns = {}
+    for key in dict.fromkeys(key for run in records for key in (*run.point, *(run.drawn or ()))):
+        name = next((name for name in (plain_name(key), key) if name not in taken), None)
+        if name is not None:
+            columns[name] = pd.Series(_in_one_type([_setting(key, run) for run in records]))
+    return pd.DataFrame(columns, index=pd.RangeIndex(len(records)))
 
 
 def _setting(key: str, record: RunRecord) -> Any:

@@ -7,22 +7,29 @@ which call it `speed`.
 A model may report a result under the name of a parameter. The result then keeps the name, as in Mesa's
 `batch_run`. With `infected=[1, 5]` at the start and a result `infected`, the values 1 and 5 are in the column
 `parameters.infected`. If the result only repeats the parameter, there is one column.
+
+The rows of `batch_run` have only what the model has collected. `to_frame()` adds the other results of each
+run, such as named outcomes and those of reporters. If a column with other values has a result's name, such as
+the agents' `wealth`, the result is in `metrics.wealth`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
+from pandas.api.types import is_numeric_dtype
 
 from quorumlab.sim_core.analysis.batch_rows import rows_of_runs
-from quorumlab.sim_core.analysis.frames import without_settings
+from quorumlab.sim_core.analysis.categories import categories_of, category_names
+from quorumlab.sim_core.analysis.frames import plain_factors, without_settings
 from quorumlab.sim_core.analysis.intervals import Interval
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names, part_column
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, part_column
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.metrics.names import RESOURCES, own_name
+from quorumlab.sim_core.metrics.names import PREFIX, RESOURCES, own_name
 from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.runs.run_row import State
 
@@ -30,7 +37,7 @@ SECTION = "parameters."
 
 
 def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the `batch_rows`, with each varied setting that a result would hide."""
+    """Return the `batch_rows`, with each varied setting that a result would hide, the part and all results."""
     found = list(rows_of_runs(workspace, records))
     frame = pd.DataFrame([row for _, row in found])
     varied = [(_varied(run), row) for run, row in found]
@@ -42,7 +49,49 @@ def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
     part = part_column(records, frame.columns)
     if part is not None:
         frame[part] = [run.origin.part for run, _ in found]
-    return frame
+    return _with_results(frame, [run for run, _ in found]) if found else frame
+
+
+def _with_results(frame: pd.DataFrame, runs: Sequence[RunRecord]) -> pd.DataFrame:
+    """Return the rows with the results that they lack. `runs` has the run of each row.
+
+    A named outcome is about the whole run. Any other result is the value at the end, so the rows of earlier
+    steps do not get it.
+    """
+    codes, _ = pd.factorize(np.array(list(map(id, runs))))
+    distinct = list({id(run): run for run in runs}.values())
+    steps = pd.Series(pd.to_numeric(frame["Step"], errors="coerce"))
+    is_last = ~(steps < steps.groupby(codes).transform("max"))
+    named = meanings_of(distinct).defined
+    columns = dict(frame.items())
+    for (name, other_name), values in _results(distinct):
+        of_rows = values.take(codes).reset_index(drop=True)
+        for column in (name, other_name):
+            if column not in columns:
+                columns[column] = of_rows if name in named else of_rows.where(is_last)
+            if _agree(columns[column][is_last], of_rows[is_last]):
+                break
+    return pd.DataFrame(columns)
+
+
+def _results(runs: Sequence[RunRecord]) -> Iterator[tuple[tuple[str, str], pd.Series]]:
+    """Yield the name of each metric and category, another in case that one is taken, and its values."""
+    metrics = [name for name in metric_names(runs) if name not in RESOURCES]
+    for metric in metrics:
+        name = own_name(metric)
+        values = [run.metrics.get(metric) for run in runs]
+        yield (name, PREFIX + name), pd.Series(values, dtype=float)
+    for name in category_names(runs):
+        is_enum = name in map(own_name, metrics)  # the metric has its code
+        other_name = f"{name}.name" if is_enum else PREFIX + name
+        yield (name, other_name), pd.Series([categories_of(run).get(name) for run in runs])
+
+
+def _agree(column: pd.Series, values: pd.Series) -> bool:
+    if is_numeric_dtype(column) and is_numeric_dtype(values):
+        return np.allclose(column.astype(float), values, rtol=1e-9, atol=0, equal_nan=True)
+    pairs = zip(column.tolist(), values.tolist(), column.isna() & values.isna(), strict=True)
+    return all(are_missing or (np.isscalar(a) and a == b) for a, b, are_missing in pairs)
 
 
 def means_frame(
@@ -87,7 +136,7 @@ def means_frame(
 
 
 def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the steps with a last column for the part, and for each swept parameter's plain name if free."""
+    """Return the steps with last columns for the parameters' plain names, the part and the drawn inputs."""
     names = list(steps.columns)
     settings = [name for name in names if name not in without_settings(names)]
     plain = {key.removeprefix(SECTION): key for key in settings if key.startswith(SECTION)}
@@ -95,6 +144,11 @@ def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) ->
     part = part_column(records, [*names, *added])
     if part is not None:
         added[part] = steps["label"].map({run.label: run.origin.part for run in records})
+    factors = plain_factors(records, {*names, *added})
+    if not factors.empty:
+        runs = pd.MultiIndex.from_tuples([(run.label, run.replicate) for run in records])
+        places = runs.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
+        added |= {name: factors[name].take(places).set_axis(steps.index) for name in factors}
     return pd.concat([steps, pd.DataFrame(added)], axis="columns") if added else steps
 
 

@@ -13,8 +13,8 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.analysis.frames import runs_frame
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.frames import plain_factors, runs_frame
+from quorumlab.sim_core.analysis.records import RunRecord, part_column
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
 from quorumlab.sim_core.runs.records.stored import (
@@ -137,6 +137,16 @@ class RunTables:
         free = (key for key in further if key not in self.schema.names)
         return runs_frame(runs)[["run_id", "label", *free, "replicate", "model_seed"]]
 
+    def _factors(self) -> pd.DataFrame:
+        """Return a row for each run, with its factors by their plain names and the study's part."""
+        runs = [part.run for part in self.parts]
+        taken = {*self.schema.names, *self.of_runs}
+        factors = plain_factors(runs, taken)
+        column = part_column(runs, {*taken, *factors})
+        if column is not None:
+            factors[column] = [run.origin.part for run in runs]
+        return factors
+
     def frame(
         self,
         columns: Sequence[str] | None = None,
@@ -145,12 +155,15 @@ class RunTables:
     ) -> pd.DataFrame:
         """Return the rows of the runs of some points, with their labels and settings.
 
+        The last columns have the settings again under their plain names, and the part.
+
         Raises:
             UserError: there is no such column, or the table has no steps.
         """
         has_steps = self.parts[0].stored.last_step is not None
         own = self.schema.names[1:]
-        expect_known("column", columns or (), [*own, *self.of_runs])
+        factors = self._factors()
+        expect_known("column", columns or (), [*own, *self.of_runs, *factors])
         if steps is not None and not has_steps:
             raise UserError(f"the table {self.name} is not collected by step. Leave out steps")
         if columns is not None:
@@ -169,7 +182,7 @@ class RunTables:
         runs = self.of_runs.iloc[places]
         named = {key: pd.Categorical(runs[key], runs[key].unique()) for key in ("run_id", "label")}
         of_rows: pd.DataFrame = runs.assign(**named).loc[rows].reset_index(drop=True)
-        return pd.concat([of_rows, found], axis=1)
+        return pd.concat([of_rows, found, factors.take(rows).reset_index(drop=True)], axis=1)
 
 
 def _at_steps(file: pq.ParquetFile, columns: Sequence[str], steps: Any) -> pa.Table:

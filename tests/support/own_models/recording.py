@@ -99,7 +99,9 @@ def assert_as_collected(results, expected):
         }
         for name, rows in tables.items():
             own = results.table(name).loc[lambda table, run=run: table["run_id"] == run]
-            own = own.drop(columns=[*OF_THE_RUN, *own.filter(like="parameters.")])
+            keys = list(own.filter(like="parameters."))
+            plain = [key.removeprefix("parameters.") for key in keys]
+            own = own.drop(columns=[*OF_THE_RUN, *keys, *plain])
             n_cells += own.size
             if name == "agents":
                 own = own.drop(columns="agent_type")

@@ -92,7 +92,7 @@ def test_other_programs_read_the_data_set_in_one_line(results):
 def test_export_has_one_file_for_each_table(results, tmp_path):
     assert call("export", "e", str(tmp_path)).code == 0
     found = pd.read_parquet(tmp_path / "tables/moves.parquet")
-    assert found.to_dict("list") == results.table("moves").to_dict("list")
+    assert found.to_dict("list") == results.table("moves").drop(columns="rent").to_dict("list")
 
 
 def test_groups_are_compared_with_the_run_as_the_unit(results, expected):

@@ -1,0 +1,90 @@
+"""`to_frame()`, `steps` and `table` have the factors by their plain names, and the part."""
+
+import pandas as pd
+import pytest
+
+from quorumlab import run
+from tests.support.commands.projects import write
+
+FILES = {
+    "m.py": """
+        import mesa
+
+        class Fish(mesa.Agent):
+            size = 7
+
+        class Pond(mesa.Model):
+            def __init__(self, rain=1.0, leak=0.0, cfg={"depth": 5}, kind="clay", seed=None):
+                super().__init__(seed=seed)
+                self.gain = rain - leak
+                self.level = 0.0
+                Fish(self)
+                self.datacollector = mesa.DataCollector({"level": "level"}, {"size": "size"})
+
+            def step(self):
+                self.level += self.gain if self.steps <= 3 else -self.gain
+                self.datacollector.collect(self)
+    """,
+    "measures.py": """
+        def litres(model):
+            return 1000 * model.level
+
+        def size(model):
+            return 100
+
+        def mood(model):
+            return "wet" if model.level > 3 else "dry"
+    """,
+    "conf/study/pond.yaml": """
+        # @package _global_
+        experiment: {replicates: 2}
+        simulation: {steps: 4}
+        collect: {reporters: measures.py, every: 1}
+        uncertainty: {factors: {parameters.leak: {low: 0.0, high: 0.1}}}
+        points:
+          plain: ["parameters.rain=1,2"]
+          deep: ["parameters.rain=1,2", parameters.cfg.depth=9, parameters.kind=sand]
+        outcomes: {peak: max(litres)}
+    """,
+}
+QUICK = (
+    *("executor=inline", "tracking=off", "validation=off", "check_seed=false"),
+    *("output.plots=false", "output.tables=false"),
+)
+
+
+def test_frames_have_factors_parts_and_results(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(FILES)
+    done = run(*QUICK, "+study=pond", model="m.py:Pond", quiet=True)
+    rows = done.to_frame()
+    for frame in (rows, done.steps, done.table("model"), done.table("agents", columns=["rain"])):
+        assert set(zip(frame["part"], frame["cfg.depth"], frame["kind"], strict=True)) == {
+            ("plain", 5, "clay"),
+            ("deep", 9, "sand"),
+        }
+        assert set(frame["rain"]) == {1, 2}
+        assert frame["leak"].nunique() == 2
+    for frame in (rows, done.steps, done.table("model")):
+        assert set((frame["level"] / (frame["rain"] - frame["leak"])).round(9)) == {1, 2, 3}
+
+    gain = rows["rain"] - rows["leak"]
+    is_last = rows["Step"] == 4
+    last = rows[is_last]
+    assert rows["peak"].tolist() == pytest.approx((3000 * gain).tolist())
+    assert last["litres"].tolist() == pytest.approx((2000 * gain[is_last]).tolist())
+    assert rows.loc[~is_last, "litres"].isna().all()
+    assert set(zip(last["rain"], last["mood"], strict=True)) == {(1, "dry"), (2, "wet")}
+    assert (set(last["size"]), set(last["metrics.size"])) == ({7}, {100})
+    assert not {"metrics.level", "wall_seconds"} & {*rows}
+
+
+def test_rows_of_batch_run_come_first(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(FILES)
+    done = run(
+        *QUICK, model="m.py:Pond", parameters={"rain": [1], "seed": [1]}, steps=2, quiet=True
+    )
+    as_in_mesa = pd.DataFrame(done)
+    assert "size.mean" not in as_in_mesa
+    pd.testing.assert_frame_equal(done.to_frame().iloc[:, : as_in_mesa.shape[1]], as_in_mesa)
