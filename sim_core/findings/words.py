@@ -21,12 +21,15 @@ from functools import cached_property
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
+from quorumlab.sim_core.config.figures import STEP
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric
 from quorumlab.sim_core.runs.point_values import short_names
 from quorumlab.sim_core.runs.slices import PART, equal_levels
 
 ROLES = ("x", "y", "color")
 """In a figure's own `titles`, these keys stand for its axes and its legend."""
+NAMES = (PART, f"study.{PART}", "point")
+"""The factors whose values are names that the study has given."""
 
 
 def in_words(name: str) -> str:
@@ -55,8 +58,10 @@ class Words:
         return short_names(self.factors)
 
     def keys_of(self, factor: str) -> list[str]:
-        """Return the names by which `titles` may call a factor."""
-        return [factor, f"parameters.{factor}", self._short.get(factor, factor)]
+        """Return the names by which `titles` may call a factor. The last one is the shortest."""
+        short = self._short.get(factor, factor)
+        n_dropped = factor.count(".") - short.count(".")
+        return [f"parameters.{factor}", *(factor.split(".", k)[-1] for k in range(n_dropped + 1))]
 
     def _given(self, keys: Sequence[str]) -> str | None:
         return next((title for key, title in self.meanings.titles.items() if key in keys), None)
@@ -81,7 +86,7 @@ class Words:
     def titles_of_values(self, factor: Factor) -> dict[Any, str]:
         """Return the titles that some values of a factor have. Equal titles get their values added."""
         keys = self.keys_of(factor.name)
-        is_of_parts = factor.name in (PART, f"study.{PART}", "point")
+        is_of_parts = factor.name in NAMES
         found: dict[Any, str] = {}
         for key, title in self.meanings.titles.items():
             name, equals, value = key.partition("=")
@@ -102,7 +107,14 @@ class Words:
     def titled(self, factor: Factor) -> Factor:
         """Return a factor whose `heading` and `label` are these words."""
         titles = self.titles_of_values(factor)
-        return replace(factor, title=self.factor(factor.name), titles_of_values=titles)
+        words = self.factor(factor.name)
+        title = factor.title if words == factor.heading else words
+        return replace(factor, title=title, titles_of_values=titles)
+
+    def time(self, unit: str) -> str:
+        """Return the words for the axis of the steps, whose unit `output.time` sets."""
+        title = self._given([STEP, unit])
+        return unit if title is None else title
 
     def title_of_result(self, name: str, *, with_unit: bool = True) -> str | None:
         """Return the study's own words for an outcome, a series or a formula, or None if it has none."""
@@ -111,7 +123,10 @@ class Words:
             return given
         meaning = self.meanings.of(name)
         outcome = self.meanings.outcome(name)
-        if outcome is not None and outcome.detail:  # chosen by quorumlab, such as the peak of a series
+        # quorumlab may have chosen the outcome, such as the peak of a series.
+        if outcome is not None and outcome.detail and outcome.metric == name:  # such as a share
+            meaning = self.meanings.declared.get(name, Metric())
+        elif outcome is not None and outcome.detail:
             of_series = self.title_of_result(outcome.metric, with_unit=with_unit)
             return None if of_series is None else f"{of_series}: {outcome.detail}"
         if not meaning.title:
