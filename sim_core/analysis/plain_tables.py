@@ -148,7 +148,7 @@ def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) ->
     if not factors.empty:
         runs = pd.MultiIndex.from_tuples([(run.label, run.replicate) for run in records])
         places = runs.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
-        added |= {name: factors[name].take(places).set_axis(steps.index) for name in factors}
+        added |= {str(k): own.take(places).set_axis(steps.index) for k, own in factors.items()}
     return pd.concat([steps, pd.DataFrame(added)], axis="columns") if added else steps
 
 
