@@ -30,6 +30,7 @@ points: {}
 
 # What the study shows; see docs/guides/figures.md. By default, quorumlab chooses.
 # figures: {peaks: {x: beta, y: peak, color: size}}
+# titles: {beta: Infection rate, peak: Most cases at once}
 
 output:
   tables: true # verdicts, result tables, the report and paper/

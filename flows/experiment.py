@@ -54,10 +54,11 @@ from quorumlab.tasks.mlflow.messenger import ending_left_runs
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
-from quorumlab.tasks.plan import plan_experiment, renewed
+from quorumlab.tasks.plan import early_title_doubts, plan_experiment, renewed
 from quorumlab.tasks.publish import publish, publish_ahead
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
+from quorumlab.tasks.report.figure_functions import FUNCTIONS
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
 from quorumlab.tasks.simulate import simulate
 from quorumlab.tasks.validate import validate
@@ -128,6 +129,11 @@ def run_named(
         plan = stages.run(register, session, plan)
         session.listener.registered(session)
         restore_lost_tables(session)
+        if not named.is_complete:  # or the answer, which follows at once, has the same warnings
+            for doubt in early_title_doubts(config, plan):
+                session.warn(str(doubt))
+        if config.figure_functions and config.output.plots:
+            FUNCTIONS.start()
         with LiveUpdates(session) as live, _running(session, plan):
             with session.telemetry.sampling(), live.sending() as watched:
                 effort = stages.run(simulate, watched, plan, stages)

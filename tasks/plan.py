@@ -8,6 +8,7 @@ kept because other programs look it up by name.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
@@ -19,6 +20,7 @@ from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.point_maker import expect_whole_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.slices import settings_of_point
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 
 NOTICED_SECONDS = 1.0
@@ -80,21 +82,33 @@ def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
     from quorumlab.sim_core.analysis.comparison.factors import PointResult  # imports NumPy
     from quorumlab.sim_core.findings.figures.placing import expect_drawable
     from quorumlab.sim_core.findings.of_study import figures_of
+    from quorumlab.tasks.report.figure_functions import expect_functions
 
     if config.optimise.factors or config.calibrate.factors:
         raise ConfigurationError(
             "a search or a calibration draws its own charts. Remove the setting `figures`",
             key="figures",
         )
+    expect_functions(config)
     points = [
         PointResult(point.label, values, {}, point.parts, point.derived)
         for point, values in zip(plan.points, plan.values, strict=True)
     ]
-    settings = {
-        point.label: settings_of_point(point_config.model_dump(mode="json"), point.parts)
-        for point, point_config in zip(points, plan.configs, strict=True)
+    expect_drawable(figures_of(config), points, _settings_by_label(plan))
+
+
+def early_title_doubts(config: ExperimentConfig, plan: Plan) -> list[Doubt]:
+    """Return the warnings about a study's titles that need no runs."""
+    from quorumlab.sim_core.findings.title_checks import has_titles, title_doubts
+
+    return title_doubts(config, _settings_by_label(plan), None) if has_titles(config) else []
+
+
+def _settings_by_label(plan: Plan) -> dict[str, dict[str, Any]]:
+    return {
+        point.label: settings_of_point(config.model_dump(mode="json"), point.parts)
+        for point, config in zip(plan.points, plan.configs, strict=True)
     }
-    expect_drawable(figures_of(config), points, settings)
 
 
 def _refuse_certain_timeout(spec: RunSpec) -> None:

@@ -22,8 +22,8 @@ from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_par
 from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
-from quorumlab.sim_core.findings.of_study import FiguresFailed
-from quorumlab.sim_core.hashing import content_hash_in_parts
+from quorumlab.sim_core.findings.of_study import FIGURES, source_of
+from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.system.folders.result_folder import ResultFolder
@@ -33,10 +33,13 @@ from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.figure_functions import FUNCTIONS, project_of
 from quorumlab.tasks.report.json_files import reading_json, write_json
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
-from quorumlab.tasks.report.paper import write_paper
+from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
+from quorumlab.tasks.report.study_figures import RECORD as OF_FIGURES
+from quorumlab.tasks.report.study_figures import SETTINGS, draw_figures
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
@@ -72,7 +75,7 @@ STEPS = "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 _get_shown_fields = attrgetter(*SHOWN)
 MIN_SAMPLES_OF_CURVE = 3
-EDITION = 2
+EDITION = 3
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
 
 
@@ -94,21 +97,32 @@ def write_results(
         runs = map(_run_fingerprint, outcome.results.records)
         inputs = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         messages = [outcome.answer and outcome.answer.texts, outcome.warnings]
+        style = _style_of_figures(session)
         generated = GeneratedFiles(
-            session.folder, content_hash_in_parts([EDITION, inputs, messages])
+            session.folder, content_hash_in_parts([EDITION, inputs, messages, style])
         )
         has_other_runs = _has_other_runs(session.folder, outcome)
         if has_other_runs:
             _withdraw_earlier_result(session)
         if session.config.output.tables or has_other_runs:
             _withdraw_outdated_findings(session.folder, outcome.conclusion.documents)
-        are_current = generated.are_current()
+        # A function may read any file, so only calling it shows whether its figure is current.
+        has_functions = bool(session.config.figure_functions and session.config.output.plots)
+        are_current = generated.are_current() and not has_functions
         _write_documents(session.folder, outcome.conclusion.documents)
         _write_details(session, outcome, report)
         if not are_current:
             generated = replace(generated, new=tuple(make_files(session, outcome)))
         write_summary(session, outcome)
         return generated
+
+
+def _style_of_figures(session: Session) -> str | None:
+    """Return a hash of the project's `matplotlibrc`, if the study's figures use one."""
+    if not session.config.named_figures:
+        return None
+    file = project_of(session.config, session.workspace.folder) / SETTINGS
+    return sha256_of_file(file) if file.is_file() else None
 
 
 def _run_fingerprint(run: RunRecord) -> list[Any]:
@@ -204,7 +218,9 @@ def steps_source(session: Session) -> StepsOf:
 def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
     config = session.config
-    if config.output.plots:
+    if config.output.plots and config.figure_functions:
+        FUNCTIONS.start()
+    elif config.output.plots and not config.named_figures:
         DRAWERS.start()  # the helpers start their drawing engines while the tables are written
     files = _write_tables(session, outcome) if config.output.tables else []
     if not config.output.tables and not config.output.plots:
@@ -213,9 +229,13 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
         session.experiment(), config, session.workspace.folder, outcome.results, outcome.conclusion
     )
     (origin,) = subject.origins
-    made_by = f"quorumlab experiment {outcome.name} ({origin.date}), model {origin.model}"
+    made_by = origin.in_a_line
     pictures: Gallery = {}
-    if config.output.plots:
+    if config.output.plots and config.named_figures:
+        pictures, plots = _write_figures(session, outcome, made_by)
+        files += plots
+    elif config.output.plots:
+        ResultFolder(session.folder).withdraw([OF_FIGURES])
         pictures, plots = write_pictures(
             _charts(session, outcome), session.folder / "plots", made_by
         )
@@ -224,7 +244,24 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
         page = session.folder / PAGE
         write_report(subject, pictures, page)
         files += [page, *write_paper(subject, made_by, session.folder / "paper")]
+        if config.output.plots:
+            files += write_captions(pictures.get(FIGURES, []), made_by, session.folder)
     return files
+
+
+def _write_figures(session: Session, outcome: Outcome, origin: str) -> tuple[Gallery, list[Path]]:
+    """Write the figures that the study names. Return their pictures and their files."""
+    config = session.config
+    steps_of = steps_source(session)
+    source = source_of(outcome.conclusion, outcome.results, session.ledger, config, steps_of)
+    figures = draw_figures(config, source, outcome.name, session.workspace.folder, origin)
+    for warning in figures.warnings:
+        session.warn(warning)
+    ResultFolder(session.folder).withdraw([f"plots/{name}" for name in figures.files_of_failed])
+    files = [*figures.write(session.folder / "plots"), figures.write_record(session.folder)]
+    if figures.files_of_failed:  # a missing file keeps the others from passing for complete
+        files.append(session.folder / "plots" / figures.files_of_failed[0])
+    return {FIGURES: figures.pictures} if figures.pictures else {}, files
 
 
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
@@ -250,11 +287,8 @@ def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
     findings = outcome.conclusion
     is_main = session.config.output.plots == "main"
     sections = findings.charts(steps_source(session))
-    try:
-        yield from main_charts(sections) if is_main and not findings.figure_files else sections
-    except FiguresFailed as error:  # the results and the other figures are still written
-        session.warn(str(error))
-    if outcome.effort.executions and not (is_main or findings.figure_files):
+    yield from main_charts(sections) if is_main else sections
+    if outcome.effort.executions and not is_main:
         history = read_resources(session.folder)
         if len(history) >= MIN_SAMPLES_OF_CURVE:
             yield APPENDIX, {"resources": resource_curves(history)}

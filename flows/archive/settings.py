@@ -13,18 +13,22 @@ import json
 import os
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from quorumlab.flows.archive.container import WORKSPACE
 from quorumlab.flows.archive.project import ProjectFiles
 from quorumlab.flows.archive.records import Records
 from quorumlab.sim_core.config import ExperimentConfig, SqliteLedger
+from quorumlab.sim_core.config.figures import SECTION as FIGURES
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
+from quorumlab.tasks.report.study_figures import SETTINGS, inputs_of
 
 OF_THE_MACHINE = ("tracking", "executor", "monitoring", "retention", "logging", "profiling")
 """The sections that are reset to their defaults. A reviewer must not publish to the author's
@@ -58,6 +62,7 @@ def add_named_files(experiment: Experiment, project: ProjectFiles) -> Iterator[s
     Raises:
         UserError: a table is excluded, although its values are part of the experiment.
     """
+    yield from _add_files_of_figures(experiment, project)
     version = version_of(project.store.workspace, experiment.config)
     for section, key, given in named_files(experiment):
         project.add_table(project.name_of_setting(given), version)
@@ -74,6 +79,26 @@ def add_named_files(experiment: Experiment, project: ProjectFiles) -> Iterator[s
             yield f"{name} is left out, but its name and values are in the archive, as {section}.{key} of {experiment.name}"
 
 
+def _add_files_of_figures(experiment: Experiment, project: ProjectFiles) -> Iterator[str]:
+    """Add the study's `matplotlibrc`, its figures' functions, and the files that these have read."""
+    folder = Workspace(project.store.workspace).experiment(experiment.name)
+    for given in inputs_of(readable_config(experiment), folder):
+        if given == SETTINGS and not (project.source / given).is_file():
+            continue
+        name = project.add_named(given)
+        if name not in project.packed:
+            reason = project.left_out.get(name, "it does not exist any more")
+            yield f"{name} is left out ({reason}), so a figure of {experiment.name} may be missing or differ"
+
+
+def _with_archive_functions(figures: Mapping[str, Any], project: ProjectFiles) -> dict[str, Any]:
+    def moved(function: str) -> str:
+        file, _, name = function.rpartition(":")
+        return f"{project.name_of_setting(file)}:{name}"
+
+    return {n: moved(each) if isinstance(each, str) else each for n, each in figures.items()}
+
+
 def portable(experiment: Experiment, project: ProjectFiles, records: Records) -> Experiment:
     """Return an experiment with settings that refer to the files of an archive."""
     defaults = {key: ExperimentConfig.model_fields[key].default for key in OF_THE_MACHINE}
@@ -83,6 +108,8 @@ def portable(experiment: Experiment, project: ProjectFiles, records: Records) ->
         values = experiment.config | settings
         changes = {k: v.model_dump(mode="json") for k, v in defaults.items()}
         changes |= {"workspace": WORKSPACE, **_with_archive_paths(settings, project)}
+        if FIGURES in settings and readable_config(experiment).figure_functions:
+            changes[FIGURES] = _with_archive_functions(settings[FIGURES], project)
         if "program" in values:
             changes |= _program_settings(values, project, records)
         changes |= {

@@ -62,7 +62,7 @@ def plot(
         ),
     ] = None,
     kind: Annotated[
-        str | None, Option(metavar="KIND", help="line, heatmap, box, ecdf or shares.")
+        str | None, Option(metavar="KIND", help="line, bar, runs, heatmap, box, ecdf or shares.")
     ] = None,
     log: Annotated[
         str | None, Option(metavar="AXIS", help="The logarithmic axes: x, y or both.")
@@ -93,6 +93,19 @@ def plot(
     ] = None,
     sheet: Annotated[str | None, Option(metavar="NAME", help="Sheet of a workbook.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+    estimator: Annotated[
+        str | None, Option(metavar="NAME", help="mean, median, sd or rms of each point's runs.")
+    ] = None,
+    errorbar: Annotated[
+        str | None, Option(metavar="NAME", help="ci (95 % interval), sd, range or none.")
+    ] = None,
+    titles: Annotated[
+        Repeated,
+        Option(
+            metavar="'NAME: TITLE'",
+            help="Words for x, y, color, a factor, FACTOR=VALUE or a result. Repeatable.",
+        ),
+    ] = None,
 ) -> None:
     """Draw one chart of an experiment, or of a table from any program.
 
@@ -108,10 +121,14 @@ def plot(
 
     slices = {"where": parse_where(where or ()), "relative_to": parse_where(relative_to or ())}
     fields = {"x": x, "y": y, "color": color, "facet": facet, "kind": kind, "log": log}
-    figure = validated(Figure, fields | slices)
+    more = {
+        "estimator": estimator,
+        "errorbar": errorbar,
+        "titles": command.parse_titles(titles or ()),
+    }
+    figure = validated(Figure, fields | slices | more)
     file = command.chosen_file(output)
     sources = sources or []
-    notes: list[str] = []
     if sources and all(is_table(name, workspace) for name in sources):
         points, seeds, runs = (
             tuple(text.split(",")) if text else () for text in (point, seed, run)
@@ -128,8 +145,8 @@ def plot(
         )
     else:
         expect_unix("drawing an experiment")
-        chart = command.chart_of_experiment(next(iter(sources), None), workspace, figure)
-    command.write_chart(chart, file)
+        chart, notes = command.chart_of_experiment(next(iter(sources), None), workspace, figure)
+    notes += command.write_chart(chart, file)
     console = Console(highlight=False)
     for line in (*notes, f"plot: {file}"):
         console.print(for_terminal(line), soft_wrap=True)

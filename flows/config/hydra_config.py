@@ -67,7 +67,7 @@ DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 """A number that Hydra and Python parse in the same way."""
 INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|classes|metrics|outcomes|figures|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"\+*(parameters|classes|metrics|outcomes|figures|titles|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
 """Sections whose keys Hydra does not know, because users choose them or the default is null."""

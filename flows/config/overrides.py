@@ -21,6 +21,7 @@ from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.names import without_quoted_names
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
+from quorumlab.flows.config.title_strings import OVERRIDE as OF_TITLE
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
@@ -93,7 +94,7 @@ def check_overrides(
     ]:  # last wins
         match = WORKSPACE.fullmatch(str(override))
         if match is None:
-            others.append(override)
+            others.append(quote_title(override) if isinstance(override, str) else override)
             continue
         path = match[2]
         if "${" in path:  # Hydra resolves it
@@ -143,6 +144,19 @@ def quote_formulas(override: str) -> str:
     # including any text around the formula.
     items = r"""'[^'"]*'|"[^'"]*"|[\w./-]*(?:\0[\w./-]*)+"""
     return key + equals + re.sub(items, lambda x: with_quotes(x) if "\0" in x[0] else x[0], masked)
+
+
+def quote_title(override: str) -> str:
+    r"""Quote a title, so that users can write it as in a study's file (`title_strings.py`).
+
+    >>> print(quote_title(r"titles.rate=Rate ${\beta}$, per day"))
+    titles.rate='Rate \${\beta}$, per day'
+    """
+    key, _, value = override.partition("=")
+    if not OF_TITLE.fullmatch(key):
+        return override
+    is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "'\""
+    return f"{key}=" + re.sub(r"(?<!\\)\$\{", r"\\${", value if is_quoted else quoted(value))
 
 
 def quote_options(override: str) -> str:

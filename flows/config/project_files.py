@@ -35,6 +35,7 @@ from quorumlab.flows.config.study_model import (
     names_a_model,
     option_of,
 )
+from quorumlab.flows.config.title_strings import with_literal_titles
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.formulas import NEEDS_QUOTES, START
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
@@ -104,7 +105,7 @@ class ProjectSource(FileConfigSource):
             return FileConfigSource("main", str(CONF)).load_config("config")
         note_file(file)
         try:
-            stream = open_yaml(file)  # Hydra itself reads only UTF-8
+            stream = with_literal_titles(open_yaml(file))  # Hydra itself reads only UTF-8
             text = stream.getvalue()
             source = f"{self.scheme()}://{self.path}"
             result = ConfigResult(self.provider, source, OmegaConf.load(stream), {"package": None})

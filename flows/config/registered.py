@@ -297,6 +297,10 @@ def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
         ConfigurationError: the configuration names a program, class or file that the project does
             not declare.
     """
+    for name in config.figure_functions:
+        raise ConfigurationError(
+            "a form cannot name a function. Put the figure into a study", key=f"figures.{name}"
+        )
     choices = _model_choices()  # a form may set values only for a model that has a form
     _expect_chosen_by(choices, config, points)
     all_settings = _settings(config, points)

@@ -40,6 +40,7 @@ from quorumlab.flows.config.sweeps import expand, key_of
 from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config.figures import SECTION as FIGURES
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
+from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
@@ -186,9 +187,9 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
     known.remove(INTERPOLATIONS)  # users cannot set it
     if values["model"] == "external" and SECTION in values:
         _drop_variable_named_intervention(values, config_name, overrides)
-    # Up to 0.6.0, users could give these names to their variables. Such a key is still treated as a
+    # In earlier releases, users could give these names to their variables. Such a key is still treated as a
     # variable if an interpolation refers to it.
-    for key in (values.keys() & {OUTCOMES, FIGURES}) - load_model(
+    for key in (values.keys() & {OUTCOMES, FIGURES, TITLES}) - load_model(
         values["model"]
     ).settings.model_fields.keys():
         if _is_referred_to(key, overrides, is_top=True):

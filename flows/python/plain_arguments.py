@@ -83,7 +83,11 @@ class Arguments:
         """Return the factors with `parameters.` prefixed to the names of the model's parameters."""
         if not isinstance(factors, Mapping) or self.model in (None, *model_names()):
             return factors
-        config_sections = {*ExternalExperiment.model_fields, *groups()} - {"outcomes", "figures"}
+        config_sections = {*ExternalExperiment.model_fields, *groups()} - {
+            "outcomes",
+            "figures",
+            "titles",
+        }
         keys = [*map(key_of, self.overrides), *map(str, factors)]
         if self.intervention is None and "intervention.step" not in keys:
             config_sections.remove("intervention")  # a model may have a parameter of that name

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -35,6 +35,14 @@ from quorumlab.sim_core.text.messages import expect_known, listed
 if TYPE_CHECKING:
     import altair as alt
     import pandas as pd
+    from matplotlib.axes import Axes
+    from matplotlib.figure import Figure as MatplotlibFigure
+
+
+def _given(**fields: Any) -> dict[str, Any]:
+    """Return the fields of a description that have a value."""
+    given = {name: value for name, value in fields.items() if value}
+    return given | {n: conditions_of(given[n]) for n in ("where", "relative_to") if n in given}
 
 
 @dataclass(frozen=True)
@@ -141,8 +149,11 @@ class Results(RunData, ResultCharts):
         relative_to: Where | None = None,
         kind: str | None = None,
         log: str | Sequence[str] | None = None,
+        estimator: str | None = None,
+        errorbar: str | None = None,
+        titles: Mapping[str, str] | None = None,
     ) -> alt.TopLevelMixin:
-        """Return an Altair chart, which you can modify, combine and save.
+        """Return an Altair chart with a heading and tooltips. For a paper, use `figure`.
 
         Args:
             name: The metric to draw, or the name of a chart in the folder `plots/`, such as
@@ -162,9 +173,14 @@ class Results(RunData, ResultCharts):
             relative_to: The factor values of a control, such as `{"tills": 1}`. The mean of each
                 point is divided by the mean of the control that agrees with it in the other
                 factors.
-            kind: `"line"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. The default depends on the
-                other arguments.
+            kind: `"line"`, `"bar"`, `"runs"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. The
+                default depends on the other arguments.
             log: The axes with a logarithmic scale: `"x"`, `"y"` or `"both"`.
+            estimator: What is computed over the runs of a point: `"mean"` (the default),
+                `"median"`, `"sd"` or `"rms"`.
+            errorbar: `"ci"` for the 95 % interval (the default), `"sd"`, `"range"` or `"none"`.
+            titles: Words in place of names, such as `{"wait": "Wait (min)"}`. The keys `"x"`, `"y"`
+                and `"color"` name the axes and the legend.
 
         Raises:
             UserError: The chart, metric or factor does not exist. The message lists the valid
@@ -177,14 +193,9 @@ class Results(RunData, ResultCharts):
         """
         from quorumlab.flows.python.notebook.charts import for_caller
 
-        fields = {"x": x, "color": color, "facet": facet, "kind": kind, "log": log}
-        fields = {key: value for key, value in fields.items() if value}
-        slices = {
-            k: conditions_of(v)
-            for k, v in {"where": where, "relative_to": relative_to}.items()
-            if v
-        }
-        if not (metric or y or fields or slices):
+        fields = _given(x=x, color=color, facet=facet, where=where, relative_to=relative_to)
+        fields |= _given(kind=kind, log=log, estimator=estimator, errorbar=errorbar, titles=titles)
+        if not (metric or y or fields):
             return for_caller(self._chart_called(name))
         given = (
             argument if isinstance(argument, str) else tuple(argument)
@@ -197,10 +208,61 @@ class Results(RunData, ResultCharts):
                 f"plot draws one metric or chart, but got {listed(list(map(str, distinct_names)))}. To put charts side by "
                 "side, write (first | second).resolve_scale(color='independent')"
             )
-        figure = validated(Figure, {**fields, **slices, "y": next(iter(distinct_names), None)})
-        if not (fields or slices) and len(figure.y) == 1 and figure.y[0] in self._metrics():
+        figure = validated(Figure, {**fields, "y": next(iter(distinct_names), None)})
+        if not fields and len(figure.y) == 1 and figure.y[0] in self._metrics():
             return for_caller(self._chart_of(figure.y[0]))
         return for_caller(self._drawn(figure))
+
+    def figure(
+        self,
+        name: str | None = None,
+        *,
+        x: str | None = None,
+        y: str | Sequence[str] | None = None,
+        color: str | Sequence[str] | None = None,
+        facet: str | Sequence[str] | None = None,
+        where: Where | None = None,
+        relative_to: Where | None = None,
+        kind: str | None = None,
+        log: str | Sequence[str] | None = None,
+        estimator: str | None = None,
+        errorbar: str | None = None,
+        titles: Mapping[str, str] | None = None,
+        ax: Axes | Sequence[Axes] | None = None,
+    ) -> MatplotlibFigure:
+        """Return a Matplotlib figure for a paper, which you can finish with Matplotlib's usual calls.
+
+        The figure has the size of a journal's column and no heading. Its panels are `figure.axes`,
+        and its lines have labels. pyplot does not know it, and your `rcParams` stay as they are.
+
+        Args:
+            name: One of the study's `figures`. The other arguments then replace its fields, except
+                that `where` and `titles` add to them. If that figure is a function, it is called.
+            x: As in `plot`.
+            y: As in `plot`.
+            color: As in `plot`.
+            facet: As in `plot`.
+            where: As in `plot`.
+            relative_to: As in `plot`.
+            kind: As in `plot`.
+            log: As in `plot`.
+            estimator: As in `plot`.
+            errorbar: As in `plot`.
+            titles: As in `plot`. A title may have formulas, as in `"Wait $W_q$"`.
+            ax: Your own axes to draw on, or one for each panel. Their figure is returned.
+
+        Raises:
+            UserError: The figure, a result or a factor does not exist, or the arguments do not go
+                together.
+
+        Examples:
+            >>> figure = load("tills").figure(x="tills", y="wait", titles={"y": "Wait (min)"})
+            >>> _ = figure.axes[0].axhline(5, linestyle="--")
+            >>> figure.savefig("wait.pdf")
+        """
+        fields = _given(x=x, y=y, color=color, facet=facet, where=where, relative_to=relative_to)
+        fields |= _given(kind=kind, log=log, estimator=estimator, errorbar=errorbar, titles=titles)
+        return self._figure(name, fields, ax)
 
     @property
     def trials(self) -> pd.DataFrame:

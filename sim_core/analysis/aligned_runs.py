@@ -209,6 +209,18 @@ class AlignedRuns:
             self._fill_times(found, batch, name, grid)
         return found
 
+    def alone(self, run: Batch, names: Collection[str]) -> tuple[Values, dict[str, Values]]:
+        """Return the steps or times of a single run, and some series there. Nothing is carried beyond its end."""
+        needed = [*names, *filter(None, [self.clock])]
+        if any(name not in run.series for name in needed):
+            return np.empty(0), {name: np.empty((1, 0)) for name in names}
+        if self.clock is None:
+            n_steps = run.series[needed[0]].shape[1]
+            return np.arange(float(n_steps)), {name: run.series[name] for name in names}
+        times = run.series[self.clock][0]
+        grid = np.unique(times[np.isfinite(times)])
+        return grid, {name: _latest(times, run.series[name][0], grid)[np.newaxis] for name in names}
+
     def _fill_steps(self, found: Values, batch: Batch, name: str, steps: Steps) -> None:
         values = batch.series[name]
         n_stored = np.searchsorted(steps, values.shape[1])
@@ -232,16 +244,22 @@ class AlignedRuns:
         assert self.clock is not None
         runs = zip(batch.series[self.clock], batch.series[name], strict=True)
         for row, (times, values) in enumerate(runs):
-            is_event = np.isfinite(times) & ~np.isnan(values)
-            if is_event.any():
-                latest = np.searchsorted(times[is_event], grid, side="right") - 1
-                found[row] = np.where(latest >= 0, values[is_event][latest], np.nan)
+            found[row] = _latest(times, values, grid)
         span = self._spans[batch.label]
         has_steps = batch.records[0].horizon > 1
         found[:, grid > (span.end_of_steps if has_steps else span.last_event)] = np.nan
         is_early = grid < span.begin
         self.is_cut |= span.end_of_steps < span.last_event or not np.isnan(found[:, is_early]).all()
         found[:, is_early] = np.nan
+
+
+def _latest(times: Values, values: Values, grid: Values) -> Values:
+    """Return the value of a run's latest event at each time of a grid."""
+    is_event = np.isfinite(times) & ~np.isnan(values)
+    if not is_event.any():
+        return np.full(len(grid), np.nan)
+    latest = np.searchsorted(times[is_event], grid, side="right") - 1
+    return np.where(latest >= 0, values[is_event][latest], np.nan)
 
 
 def _has_stopped(run: RunRecord) -> bool:
@@ -266,6 +284,14 @@ def before_gaps(steps: Values | Steps) -> Steps:
     distances = np.diff(steps)
     before = distances[:-2]
     return np.flatnonzero((before == distances[2:]) & (distances[1:-1] > before)) + 1
+
+
+def with_values(values: Values, grid: Values) -> Steps:
+    """Return the places of a curve that have a value, and one place in each gap of the curve."""
+    places = np.flatnonzero(~np.isnan(values))
+    if len(places) == len(values):
+        return places
+    return np.union1d(places, places[before_gaps(grid[places])] + 1)
 
 
 def _n_rows(values: Values) -> Steps:

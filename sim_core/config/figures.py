@@ -102,7 +102,9 @@ class Figure(Frozen):
                 "line or bar"
             )
         if self.kind == "heatmap" and has_errorbar:
-            raise ValueError("a heat map has no room for an errorbar. To map the spread, use estimator: sd")
+            raise ValueError(
+                "a heat map has no room for an errorbar. To map the spread, use estimator: sd"
+            )
         if self.estimator in ("sd", "rms") and self.errorbar in ("sd", "range"):
             raise ValueError(
                 f"errorbar: {self.errorbar} shows the values of single runs, which do not belong on "

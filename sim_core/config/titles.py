@@ -25,7 +25,7 @@ def _flat(given: Any, prefix: str = "") -> Any:
     """Return titles by their dotted names. An override such as `titles.cfg.rate=R` arrives as a section."""
     if not isinstance(given, Mapping):
         return {} if given is None else given
-    titles = {}
+    titles: dict[str, Any] = {}
     for key, title in given.items():
         name = prefix + "=".join(part.strip() for part in str(key).split("=", 1))
         if isinstance(title, Mapping):

@@ -19,7 +19,8 @@ The builders
 
 - `of_points`: points side by side, from a `Report` of `analysis/comparison`. `in_detail` adds the
   tables that `quorumlab compare` shows.
-- `of_study` puts a study's own figures in the place of the default charts.
+- `of_study` has a study's own figures, which `plotting/` draws with Matplotlib. `words` gives figures and
+  tables the study's titles, and `title_checks` finds the titles that name nothing.
 - `of_changes`: what an edit has done. `of_inputs`: which inputs matter.
 - `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
   `terms` marks the names in a table, so that the report and the paper can show the study's titles.

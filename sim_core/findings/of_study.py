@@ -1,21 +1,24 @@
-"""Put the figures that a study names in the place of the default charts."""
+"""The figures that a study names. `tasks/report/study_figures.py` draws them, in place of the default charts."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
+from quorumlab.sim_core.analysis.categories import category_names, shares_of_category
 from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names, settings_by_label
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.analysis.series import stored_series
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.figures import Figure
-from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.findings.charts.sections import Chart, Section
 from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.title_checks import doubts_of_figure, has_titles, title_doubts
 from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.slices import Where, conditions_of
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import for_file
 
 if TYPE_CHECKING:  # they are slow to import
@@ -24,10 +27,6 @@ if TYPE_CHECKING:  # they are slow to import
 
 FIGURES = "Figures"
 """The title of their section."""
-
-
-class FiguresFailed(ConfigurationError):
-    """Some figures of a study cannot be drawn. It is raised after the others have been yielded."""
 
 
 def within(figure: Figure, where: Where) -> Figure:
@@ -39,8 +38,10 @@ def within(figure: Figure, where: Where) -> Figure:
 
 
 def figures_of(config: ExperimentConfig) -> dict[str, Figure]:
-    """Return the figures of a study, each in the study's slice."""
-    return {n: within(each, config.comparison.where) for n, each in config.named_figures.items()}
+    """Return the figures that a study describes with fields, each in the study's slice."""
+    where = config.comparison.where
+    named = config.named_figures.items()
+    return {name: within(each, where) for name, each in named if isinstance(each, Figure)}
 
 
 def source_of(
@@ -63,31 +64,42 @@ def source_of(
 def with_figures(
     found: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
 ) -> Findings:
-    """Return findings whose charts are the study's figures, if it names any."""
-    figures = figures_of(config)
+    """Return findings with the files of the study's figures, and with warnings about its titles."""
+    found = replace(
+        found, warnings=(*found.warnings, *_title_doubts(found, results, ledger, config))
+    )
+    figures = config.named_figures
     if not figures:
         return found
-    source = partial(source_of, found, results, ledger, config)
     files = [f"plots/{for_file(name, figures)}.png" for name in figures]
-    return replace(
-        found,
-        charts=lambda steps_of: _charts(figures, source(steps_of)),
-        main_files={**found.main_files, "plot": files[0]},
-        figure_files=files,
-    )
+    return replace(found, main_files={**found.main_files, "plot": files[0]}, figure_files=files)
 
 
-def _charts(figures: Mapping[str, Figure], source: Source) -> Iterator[Section]:
-    from quorumlab.sim_core.findings.charts.of_table import draw  # slow
+def _title_doubts(
+    found: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
+) -> list[Doubt]:
+    if not has_titles(config):
+        return []
+    runs = (found.outcomes or results).records
+    finished = list({run.label: run for run in runs if run.state == State.FINISHED}.values())
+    if not finished:
+        return []
+    settings = settings_by_label(results.records)
+    names = _result_names(runs)
+    if not title_doubts(config, settings, names):  # the series cost a query
+        return []
+    return title_doubts(config, settings, [*names, *stored_series(ledger, finished)])
 
-    charts: dict[str, Chart] = {}
-    problems = []
-    for name, figure in figures.items() if source.finished else ():
-        try:
-            charts[name] = draw(figure, source)
-        except UserError as error:
-            problems.append(f"figures.{name}: {error}")
-    yield FIGURES, charts
-    if problems:
-        advice = "Correct it and run the command again, which simulates nothing"
-        raise FiguresFailed("\n".join(problems), advice=advice)
+
+def unused_titles(figure: Figure, source: Source) -> list[str]:
+    """Return a warning for each title of a single figure that names nothing."""
+    if not figure.titles:
+        return []
+    names = [*_result_names(source.runs), *source.series, source.time.unit]
+    return list(map(str, doubts_of_figure(figure, source.settings, names)))
+
+
+def _result_names(runs: Sequence[RunRecord]) -> list[str]:
+    categories = category_names(runs)
+    shares = [share for name in categories for share in shares_of_category(runs, name)]
+    return [*metric_names(runs), *categories, *shares]

@@ -123,8 +123,7 @@ class Titles:
         meanings = meanings_of(self.records)
         if not meanings.is_described_by_user:  # a model's own titles are for its charts
             meanings = replace(meanings, declared={})
-        keys = (key for run in self._examples.values() for key in (*run.point, *(run.drawn or ())))
-        return Words(meanings, list(dict.fromkeys(map(plain_name, keys))))
+        return Words(meanings, self._names)
 
     @cached_property
     def _of_points(self) -> dict[str, str]:

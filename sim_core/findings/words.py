@@ -17,13 +17,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
+from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames
 from quorumlab.sim_core.config.figures import STEP
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric
-from quorumlab.sim_core.runs.point_values import short_names
 from quorumlab.sim_core.runs.slices import PART, equal_levels
 
 ROLES = ("x", "y", "color")
@@ -43,8 +42,8 @@ class Words:
 
     meanings: Meanings
     """They hold the study's `titles`."""
-    factors: Sequence[str] = ()
-    """The plain names of all factors of the study, among which a short name must be unique."""
+    names: FactorNames = PLAIN_NAMES
+    """The short names of its factors."""
 
     def with_titles(self, titles: Mapping[str, str]) -> Words:
         """Return the words with further titles, which come first."""
@@ -53,13 +52,9 @@ class Words:
         own = {key: title for key, title in self.meanings.titles.items() if key not in titles}
         return replace(self, meanings=replace(self.meanings, titles={**titles, **own}))
 
-    @cached_property
-    def _short(self) -> dict[str, str]:
-        return short_names(self.factors)
-
     def keys_of(self, factor: str) -> list[str]:
         """Return the names by which `titles` may call a factor. The last one is the shortest."""
-        short = self._short.get(factor, factor)
+        short = self.names.short(factor)
         n_dropped = factor.count(".") - short.count(".")
         return [f"parameters.{factor}", *(factor.split(".", k)[-1] for k in range(n_dropped + 1))]
 
@@ -81,7 +76,7 @@ class Words:
     def factor(self, name: str) -> str:
         """Return the words for a factor."""
         title = self.title_of_factor(name)
-        return in_words(self._short.get(name, name)) if title is None else title
+        return in_words(self.names.short(name)) if title is None else title
 
     def titles_of_values(self, factor: Factor) -> dict[Any, str]:
         """Return the titles that some values of a factor have. Equal titles get their values added."""

@@ -68,7 +68,7 @@ def selected(
         name = full_name(given, points)
         if not any(name in own for own in points.values()):
             expect_known("factor", [name], factor_names(points), key)
-        levels = _levels(points, name)
+        levels = levels_of(points, name)
         wanted = [level for value in asked for level in _matches(name, value, levels, key)]
         labels = [x for x in labels if any(_is_among(v, wanted) for v in _values(points[x], name))]
     if not labels:
@@ -103,7 +103,7 @@ def full_name(name: str, points: Mapping[str, Mapping[str, Any]]) -> str:
     if not name[:1].isalpha() or any(name in own for own in points.values()):
         return name
     keys = {key for own in points.values() for key in own if key.endswith(f".{name}")}
-    varying = {plain_name(key) for key in keys if len(_levels(points, key)) > 1}
+    varying = {plain_name(key) for key in keys if len(levels_of(points, key)) > 1}
     found = varying or {plain_name(key) for key in keys if plain_name(key) != key}
     return found.pop() if len(found) == 1 else name
 
@@ -158,7 +158,8 @@ def _values(settings: Mapping[str, Any], name: str) -> Sequence[Any]:
     return value if isinstance(value, _Parts) else [value]
 
 
-def _levels(points: Mapping[str, Mapping[str, Any]], name: str) -> list[Any]:
+def levels_of(points: Mapping[str, Mapping[str, Any]], name: str) -> list[Any]:
+    """Return the different values that some points have of a setting."""
     every = (value for own in points.values() for value in _values(own, name))
     return list({repr(value): value for value in every}.values())
 
@@ -167,7 +168,7 @@ def factor_names(points: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Return the plain names of the settings in which points differ."""
     names = dict.fromkeys(name for own in points.values() for name in own)
     plain = (name for name in names if plain_name(name) == name and name != f"study.{PART}")
-    return [name for name in plain if len(_levels(points, name)) > 1]
+    return [name for name in plain if len(levels_of(points, name)) > 1]
 
 
 def _is_among(value: Any, levels: Sequence[Any]) -> bool:

@@ -49,7 +49,7 @@ class Doubt:
     @property
     def is_harmless(self) -> bool:
         """Whether the numbers that are shown are right in spite of it."""
-        return self.is_about_speed or self.code == "not-kept"
+        return self.is_about_speed or self.code in ("not-kept", "unknown-title")
 
     def __str__(self) -> str:
         text = self.message

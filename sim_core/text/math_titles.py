@@ -22,6 +22,7 @@ from quorumlab.sim_core.text.latex import for_latex
 FORMULA = re.compile(r"(?<!\\)\$(?![ )\]/,])((?:\\.|[^$\\])+?)(?<![ (\[/])\$(?!\d)", re.DOTALL)
 LOST_BACKSLASHES = str.maketrans({"\a": r"\a", "\b": r"\b", "\f": r"\f", "\n": r"\n", "\r": r"\r", "\t": r"\t", "\v": r"\v", "\x1b": r"\e"})  # fmt: skip
 r"""In double quotes, YAML and Python read the start of `\beta` or `\tau` as a control character."""
+UNPROTECTED = str.maketrans("\ue000\ue001", " \n")
 RAISED = dict(zip("0123456789+-=()in", "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁼⁽⁾ⁱⁿ", strict=True))
 LOWERED = dict(zip("0123456789+-=()", "₀₁₂₃₄₅₆₇₈₉₊₋₌₍₎", strict=True))
 ACCENTS = {"hat": "\u0302", "tilde": "\u0303", "bar": "\u0304", "overline": "\u0304", "dot": "\u0307"}  # fmt: skip
@@ -50,6 +51,31 @@ def as_plain(title: str) -> str:
     """Return a title on one line, with its formulas in Unicode."""
     parts = (_in_unicode(part) if is_formula else part for part, is_formula in _parts(title))
     return printable("".join(parts).replace("\n", " "))
+
+
+def wrapped(title: str, width: int) -> str:
+    r"""Return a title in lines of about `width` characters. A formula is never broken.
+
+    >>> wrapped(r"Mean of $a + \beta$ per day", 10)
+    'Mean of\n$a + \\beta$ per\nday'
+    """
+    if len(title) <= width:
+        return title
+    protected = FORMULA.sub(lambda found: re.sub("[ \n]", _protect, found[0]), title)
+    lines = []
+    for paragraph in protected.split("\n"):
+        words = [word.translate(UNPROTECTED) for word in paragraph.split(" ")]
+        lines.append(words[0])
+        for word in words[1:]:
+            if len(as_plain(f"{lines[-1]} {word}")) <= width:
+                lines[-1] += f" {word}"
+            else:
+                lines.append(word)
+    return "\n".join(lines)
+
+
+def _protect(space: re.Match[str]) -> str:
+    return "\ue000" if space[0] == " " else "\ue001"
 
 
 def _parts(title: str) -> Iterator[tuple[str, bool]]:
@@ -92,7 +118,7 @@ def _in_unicode(formula: str) -> str:
 
 
 def _symbol(command: re.Match[str]) -> str:
-    from matplotlib.mathtext import get_unicode_index  # type: ignore[attr-defined]
+    from matplotlib.mathtext import get_unicode_index
 
     if command[1] in (*ACCENTS, "sqrt"):
         return command[0]

@@ -27,6 +27,7 @@ from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect.answer_artifact import PROGRESS, keep_for_programs, show_answer
 from quorumlab.tasks.report.markdown import findings_in_markdown
+from quorumlab.tasks.report.study_figures import captions_in
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS = 3.0
@@ -136,7 +137,9 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
         headline = for_markdown(next(iter(answer.texts), count))
         best = findings_in_markdown(outcome.conclusion, figure=inline_figure(outcome))
         keep_for_programs("best", best, f"{name}: {headline}")
-    findings_markdown = findings_in_markdown(outcome.conclusion, "## {}", inline_figure(outcome))
+    findings_markdown = findings_in_markdown(
+        outcome.conclusion, "## {}", inline_figure(outcome), _caption(outcome, outcome.figure)
+    )
     if warnings:
         text = "\n".join(["# Warnings", *(f"- {for_markdown(warning)}" for warning in warnings)])
         keep_for_programs("warnings", text, f"{name}: warnings about the results")
@@ -177,9 +180,17 @@ def _further_figures(outcome: Outcome) -> Iterator[str]:
     The number is limited because Prefect stores the whole artifact, including its images.
     """
     for name in outcome.conclusion.figure_files[1:MAX_FIGURES] if outcome.folder else ():
-        address = _as_data_url(Path(outcome.folder or "", name))
+        picture = Path(outcome.folder or "", name)
+        address = _as_data_url(picture)
         if address:
-            yield f"![{for_markdown(Path(name).stem)}]({address})"
+            yield f"![{for_markdown(picture.stem)}]({address})"
+            yield for_markdown(_caption(outcome, picture))
+
+
+def _caption(outcome: Outcome, picture: Path | None) -> str:
+    if picture is None or outcome.folder is None or not outcome.conclusion.figure_files:
+        return ""
+    return captions_in(outcome.folder).get(picture.stem, "")
 
 
 def _tables(findings: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:

@@ -11,7 +11,9 @@ from quorumlab.sim_core.text.escaping import for_markdown
 MAX_WARNINGS = 20
 
 
-def findings_in_markdown(found: Findings, title: str = "# {}", figure: str = "") -> str:
+def findings_in_markdown(
+    found: Findings, title: str = "# {}", figure: str = "", caption: str = ""
+) -> str:
     """Return the answer as Markdown.
 
     The warnings come directly after the headline, so they are visible even if a page shows only the
@@ -21,6 +23,7 @@ def findings_in_markdown(found: Findings, title: str = "# {}", figure: str = "")
         found: The findings to format.
         title: The format string for the heading.
         figure: The URL of the answer's chart, or an empty string for no chart.
+        caption: The words below that chart.
     """
     answer = found.answer
     first = found.headline if found.warnings else answer.statements
@@ -30,6 +33,7 @@ def findings_in_markdown(found: Findings, title: str = "# {}", figure: str = "")
         *(f"**Warning:** {for_markdown(str(item))}" for item in found.warnings[:MAX_WARNINGS]),
         _as_list(item for item in answer.statements if item not in first),
         f"![The answer as a chart]({figure})" if figure else "",
+        for_markdown(caption) if figure else "",
         *map(for_markdown, answer.notes),
     ]
     return "\n\n".join(filter(None, parts))

@@ -44,6 +44,11 @@ class Origin(NamedTuple):
             return ""
         return model_in_words(self.source, self.environment)
 
+    @property
+    def in_a_line(self) -> str:
+        """The words with which a file names its experiment."""
+        return f"quorumlab experiment {self.experiment} ({self.date}), model {self.model}"
+
 
 def source_of(experiment: Experiment, workspace: Path) -> Source:
     """Return the `Source` that identifies the model code of an experiment's first point."""

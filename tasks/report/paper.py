@@ -1,21 +1,27 @@
-"""Write the tables and the methods paragraph of a report as Markdown and LaTeX.
+"""Write the tables, the methods paragraph and the captions of a report as Markdown and LaTeX.
 
 `tasks/write_results.py` writes these files only if `output.tables` is set.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import chain, product
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
 
+if TYPE_CHECKING:  # it is slow to import
+    from quorumlab.sim_core.findings.charts.theme import Picture
+
+CAPTIONS = ("captions.md", "captions.tex")
 TABLES_PER_PAGE = 10
 """Tables between two page breaks. LaTeX can queue only a few floating tables."""
 PAGE_WIDTH = 78
@@ -47,6 +53,28 @@ def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
         comment = f"% {for_latex(origin)}" if name.endswith(".tex") else f"*{for_markdown(origin)}*"
         write_whole(folder / name, "\n\n".join([comment, *parts]) + "\n")
     return [folder / name for name in texts]
+
+
+def write_captions(figures: Sequence[Picture], origin: str, folder: Path) -> list[Path]:
+    """Write the captions of a study's figures into `paper/` of an experiment's folder, and return the paths."""
+    if not figures:
+        ResultFolder(folder).withdraw([f"paper/{name}" for name in CAPTIONS])
+        return []
+    markdown = [f"*{for_markdown(origin)}*"]
+    latex = [f"% {for_latex(origin)}"]
+    for figure in figures:
+        markdown.append(f"**{for_markdown(figure.name)}.** {for_markdown(figure.caption)}")
+        lines = [
+            r"\begin{figure}[htbp]\centering",
+            rf"\includegraphics{{../plots/{figure.name}.pdf}}",
+            rf"\caption{{{for_latex(figure.caption)}}}",
+            r"\end{figure}",
+        ]
+        latex.append("\n".join(lines))
+    paths = [folder / "paper" / name for name in CAPTIONS]
+    for path, parts in zip(paths, (markdown, latex), strict=True):
+        write_whole(path, "\n\n".join(parts) + "\n")
+    return paths
 
 
 def _rows(table: ReportTable) -> list[list[str]]:

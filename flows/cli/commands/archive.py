@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Sequence
+from contextlib import chdir
 from datetime import UTC, datetime
 from importlib.metadata import version
 from pathlib import Path
@@ -90,7 +91,8 @@ def archive_experiments(
         study = []
         for experiment in reversed(experiments):
             status.update(f"writing the report of {experiment.name}")
-            study.append(_write_report(staged, experiment.name))
+            with chdir(top / PROJECT):  # figures are drawn with the files that a reviewer gets
+                study.append(_write_report(staged, experiment.name))
         manifest = Manifest(
             format=container.FORMAT,
             quorumlab=version("quorumlab"),

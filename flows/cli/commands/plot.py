@@ -8,32 +8,58 @@ from dataclasses import replace
 from functools import partial
 from itertools import count
 from pathlib import Path
+from typing import TypeAlias
 
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.charts.of_table import draw
 from quorumlab.sim_core.findings.charts.sections import Chart, altair_of
-from quorumlab.sim_core.findings.charts.source_data import csv_of
-from quorumlab.sim_core.findings.charts.theme import drawing_of
+from quorumlab.sim_core.findings.charts.source_data import csv_of, csv_of_frames
 from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.table import FigureTable
+from quorumlab.sim_core.findings.figures.tabulate import tables_of
 from quorumlab.sim_core.findings.figures.values import formula_of
-from quorumlab.sim_core.findings.of_study import source_of, within
+from quorumlab.sim_core.findings.of_study import figures_of, source_of, unused_titles, within
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.runs.slices import conditions_of
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.tables.points import is_step_column
 from quorumlab.sim_core.tables.request import ROW, FigureColumns, Request
 from quorumlab.sim_core.tables.runs import results_of_table
+from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.read_table import read_tables
 from quorumlab.tasks.report.page import figure_page
+from quorumlab.tasks.report.study_figures import draw_tables
 
 SUFFIXES = (".png", ".svg", ".pdf", ".html", ".csv")
+
+
+Plotted: TypeAlias = "list[FigureTable] | Chart"
+"""The tables of a description, or one of the default charts."""
+
+
+def parse_titles(words: Sequence[str]) -> dict[str, str]:
+    """Return the titles that the options `--titles` give. They are written as in a study.
+
+    >>> parse_titles(["y: Wait (min)", "rule=fifo: First come: first served", "color:"])
+    {'y': 'Wait (min)', 'rule=fifo': 'First come: first served', 'color': ''}
+
+    Raises:
+        UserError: An option has no colon.
+    """
+    titles = {}
+    for word in words:
+        name, colon, title = f"{word} ".partition(": ")
+        if not (name and colon):
+            raise UserError(f"--titles {word}: expected 'NAME: TITLE', such as 'y: Wait (min)'")
+        titles[name.strip()] = title.strip()
+    return titles
 
 
 def chosen_file(output: Path | None) -> Path:
@@ -52,13 +78,16 @@ def chosen_file(output: Path | None) -> Path:
     return output
 
 
-def chart_of_experiment(name: str | None, workspace: Path, figure: Figure) -> Chart:
-    """Return a chart of an experiment.
+def chart_of_experiment(
+    name: str | None, workspace: Path, figure: Figure
+) -> tuple[Plotted, list[str]]:
+    """Return a chart of an experiment, and warnings about its titles.
 
     Args:
         name: The name of the experiment. If None, the latest experiment is used.
         workspace: The workspace folder.
-        figure: What to draw. If no field is set, return the chart of the experiment's answer.
+        figure: What to draw. If no field is set, return the first figure that the study describes,
+            or else the chart of the experiment's answer.
 
     Raises:
         UserError: There is no such experiment, or the figure cannot be drawn.
@@ -72,21 +101,24 @@ def chart_of_experiment(name: str | None, workspace: Path, figure: Figure) -> Ch
         config = readable_config(experiment)
         findings, results = stored_findings(ledger, experiment)
         steps_of = partial(steps_in_parts, ledger)
-        if figure == Figure():
+        if figure == Figure() and figures_of(config):
+            figure = next(iter(figures_of(config).values()))
+        elif figure == Figure():
             for _, charts in findings.charts(steps_of):
                 for chart in charts.values():
-                    return chart
+                    return chart, []
         if not findings.is_sample:
             raise UserError(
                 f"{name} has no factors to draw results over. Its charts are in its report"
             )
         source = source_of(findings, results, ledger, config, steps_of)
-        return draw(within(figure, config.comparison.where), source)
+        tables = tables_of(within(figure, config.comparison.where), source)
+        return tables, _warnings(figure, source)
 
 
 def chart_of_table(
     sources: Sequence[str], workspace: Path, request: Request, sheet: str | None, figure: Figure
-) -> tuple[Chart, list[str]]:
+) -> tuple[Plotted, list[str]]:
     """Return a chart of another program's table, and the notes on how the table was read.
 
     Args:
@@ -127,12 +159,18 @@ def chart_of_table(
     if across and across[0] in settings and is_step_column(across[0]):
         _expect_no_early_ends(table.runs, across[0])
     try:
-        return draw(figure, Source(table.runs)), [*table.notes, *table.warnings]
+        source = Source(table.runs)
+        drawn = tables_of(figure, source)
+        return drawn, [*table.notes, *table.warnings, *_warnings(figure, source)]
     except UserError as error:
         if not error.code.endswith("-factor"):
             raise
         advice = "If that is another column of the table, add it to --point"
         raise UserError(error, code=error.code, advice=advice) from error
+
+
+def _warnings(figure: Figure, source: Source) -> list[str]:
+    return [f"warning: {text}" for text in unused_titles(figure, source)]
 
 
 def _expect_no_early_ends(runs: Sequence[RunRecord], step: str) -> None:
@@ -156,15 +194,32 @@ def _as_options(figure: Figure) -> list[str]:
         pairs = conditions_of(where).items()
         options[flag] = [f"{name}={','.join(map(str, values))}" for name, values in pairs]
     options |= {"kind": [figure.kind], "log": [log]}
+    options |= {"estimator": [figure.estimator], "errorbar": [figure.errorbar]}
+    options["titles"] = [f"{name}: {title}" for name, title in figure.titles.items()]
     return [f"--{flag}={value}" for flag, values in options.items() for value in values if value]
 
 
-def write_chart(chart: Chart, file: Path) -> None:
-    """Write a chart, or its table, in the format of the file's suffix."""
+def write_chart(chart: Plotted, file: Path) -> list[str]:
+    """Write a chart, or its table, in the format of the file's suffix. Return its caption and warnings."""
     suffix = file.suffix.lower()
+    if isinstance(chart, list) and suffix == ".csv":
+        write_whole(file, csv_of_frames([table.to_frame() for table in chart]))
+        return []
+    if isinstance(chart, list) and suffix != ".html":
+        drawn = draw_tables(chart, project_folder(), "plot", [suffix])
+        write_whole(file, drawn.contents[suffix])
+        return [
+            *(f"warning: {each}" for each in drawn.warnings),
+            f"caption: {as_plain(drawn.caption)}",
+        ]
+    from quorumlab.sim_core.findings.charts.of_table import chart_of  # they are slow
+    from quorumlab.sim_core.findings.charts.theme import drawing_of
+
+    chart = chart_of(chart) if isinstance(chart, list) else chart
     if suffix == ".csv":
         write_whole(file, csv_of(chart))
-        return
+        return []
     drawing = drawing_of("plot", altair_of(chart))
     is_page = suffix == ".html"
     write_whole(file, figure_page(drawing) if is_page else drawing.draw().content(suffix))
+    return []

@@ -48,7 +48,7 @@ from quorumlab.flows.config.models import interpreter
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.of_study import FiguresFailed
+from quorumlab.sim_core.findings.of_study import source_of
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -62,6 +62,8 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import VersionStore, version_of
+from quorumlab.tasks.report.origin import origin_of
+from quorumlab.tasks.report.study_figures import draw_figures
 
 REDRAWN = "redrawn"
 MAX_SHOWN = 3
@@ -153,16 +155,18 @@ def _redraw_figures(
     ledger: Ledger, experiment: Experiment, folder: Path, print_line: Callable[[str], None]
 ) -> None:
     """Draw a study's figures again from its verified runs. The author's files are not changed."""
-    if not readable_config(experiment).named_figures:
+    config = readable_config(experiment)
+    if not config.named_figures:
         return
-    from quorumlab.tasks.report.pictures import write_pictures  # slow
-
     place = Path(REDRAWN, experiment.name)
-    charts = stored_findings(ledger, experiment)[0].charts(partial(steps_in_parts, ledger))
-    try:
-        write_pictures(charts, place.absolute(), f"quorumlab experiment {experiment.name}")
-    except FiguresFailed as error:
-        print_line(error.problem)
+    findings, results = stored_findings(ledger, experiment)
+    source = source_of(findings, results, ledger, config, partial(steps_in_parts, ledger))
+    counts = len(source.finished), len(source.runs)
+    origin = origin_of(experiment, config, ledger.workspace, counts).in_a_line
+    figures = draw_figures(config, source, experiment.name, ledger.workspace, origin)
+    figures.write(place.absolute())
+    for warning in figures.warnings:
+        print_line(warning)
     print_line(f"{experiment.name}: figures drawn again in {folder / place}")
 
 
@@ -217,6 +221,9 @@ def _describe_code_to_run(
         for p in experiment.points
     ]
     lines = [_model_in_words(values) for _, values in points]
+    for experiment in experiments:
+        functions = readable_config(experiment).figure_functions.items()
+        lines += [f"{function}, for the figure {name}" for name, function in functions]
     store = VersionStore(ledger.workspace)
     for name, frozen in dict.fromkeys((name, values.get("frozen")) for name, values in points):
         if (version := version_of(ledger.workspace, {"frozen": frozen})) is not None:

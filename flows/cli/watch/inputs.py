@@ -22,6 +22,7 @@ from pathlib import Path
 
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.system.folders.project import project_folder
@@ -32,6 +33,7 @@ from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.use import Contents, UsedFiles
 from quorumlab.sim_core.versions.version import Version
+from quorumlab.tasks.report.study_figures import inputs_of
 
 FILE_KEYS = ("design.path", "uncertainty.table", "calibrate.data", "traffic.path", "topology.path")
 SOURCES = (".py", ".yaml")
@@ -47,6 +49,7 @@ class Inputs:
 
     def __init__(self) -> None:
         self.of_settings: set[Path] = set()
+        self._of_figures: set[Path] = set()
         self._versions: list[Version] = []
         self._run_paths: set[Path] | None = None
         self._rewritten: set[Path] = set()
@@ -58,7 +61,7 @@ class Inputs:
 
         Until `read_runs` has been called, this includes every file of the project.
         """
-        paths = self.of_settings | (self._run_paths or set()) | plugin_files()
+        paths = self.of_settings | self._of_figures | (self._run_paths or set()) | plugin_files()
         for version in self._versions:
             names = version.files if self._run_paths is None else version.required
             paths |= {version.root / name for name in names}
@@ -74,6 +77,15 @@ class Inputs:
         )
         names = {value for values in settings for key, value in leaves(values) if key in FILE_KEYS}
         self.of_settings |= {project_folder() / Path(name).expanduser() for name in names if name}
+        self._of_figures |= {project_folder() / name for name in inputs_of(config)}
+
+    def read_figures(self, config: ExperimentConfig, folder: Path) -> None:
+        """Record the files that the figures in an experiment's folder were drawn with."""
+        self._of_figures = {project_folder() / name for name in inputs_of(config, folder)}
+
+    def state_of_figures(self) -> dict[Path, str]:
+        """Return a hash of each file that the figures depend on."""
+        return {path: sha256_of_file(path) for path in self._of_figures if path.is_file()}
 
     def read_runs(self, rows: Sequence[RunRow]) -> None:
         """Record which files the runs used.

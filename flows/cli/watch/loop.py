@@ -36,6 +36,7 @@ from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.model import External, ExternalSettings
@@ -44,6 +45,7 @@ from quorumlab.sim_core.versions.store import forget_held
 from quorumlab.tasks.execution.process_executor import Preparation, spare_workers
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.report.figure_functions import FUNCTIONS
 from quorumlab.tasks.session import Session
 
 Compose = Callable[[], tuple[ExperimentConfig, list[Point]]]
@@ -117,8 +119,9 @@ class Watch:
         self._inputs = Inputs()
         self._made = MadeExperiments()
         self._printed_notes: set[str] = set()
-        self._last: tuple[object, str] | None = None
-        """The settings and the key of the last round, if it has finished."""
+        self._last: tuple[object, str, object] | None = None
+        """The settings, the key and the figures' files of the last round, if it has finished."""
+        self._has_functions = False
         self._preparations: list[Preparation] = []
 
     def run(self) -> None:
@@ -139,6 +142,8 @@ class Watch:
                     start_workers(self._preparations)
                     for prepare in self._preparations:
                         prepare()
+                    if self._has_functions:
+                        FUNCTIONS.start()
                     if is_over:
                         gc.collect()
                         self._console.print("waiting for a save; Ctrl-C to stop", style="dim")
@@ -181,6 +186,7 @@ class Watch:
             self._printed_notes = terminal.notes or self._printed_notes
             if (session := terminal.session) is not None:
                 self._preparations = _preparations(session.config)
+                self._has_functions = bool(session.config.figure_functions)
                 self._made.add(
                     session.workspace.folder,
                     session.name,
@@ -203,18 +209,24 @@ class Watch:
             config.model_dump(exclude={"frozen"}),
             points,
         )  # editing a comment changes `frozen`
+        of_figures = self._inputs.state_of_figures()
         if (
             last is not None
             and last[0] == settings
+            and last[2] == of_figures
             and last[1] == plan_experiment(config, points).key
         ):
             self._console.print("nothing has changed that the results depend on")
             self._last = last
             return
-        _, failure = launch_study(keeping_old(config), points, terminal=terminal)
+        name, failure = launch_study(keeping_old(config), points, terminal=terminal)
+        self._inputs.read_figures(config, Workspace(config.workspace).experiment(name))
+        self._saves.watch(self._inputs.places)
         if failure is not None:
             raise failure
-        self._last = settings, terminal.key
+        # A file that was saved during the round keeps its earlier hash, so the next round draws again.
+        now = self._inputs.state_of_figures()
+        self._last = settings, terminal.key, {path: of_figures.get(path, now[path]) for path in now}
 
     def _handle_error(self, error: QuorumlabError) -> None:
         """Print an error, and watch the whole project, since an edit to any file may fix it."""

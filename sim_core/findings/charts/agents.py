@@ -13,7 +13,8 @@ import pyarrow as pa
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import RunTables
 from quorumlab.sim_core.analysis.table_metrics import groups_in, is_number, last_rows
-from quorumlab.sim_core.findings.charts.theme import PALETTE, Colours
+from quorumlab.sim_core.findings.charts.theme import Colours
+from quorumlab.sim_core.findings.colours import PALETTE
 from quorumlab.sim_core.findings.figures.axes import drawable
 from quorumlab.sim_core.findings.prose import span_of
 

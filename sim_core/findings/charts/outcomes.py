@@ -25,6 +25,7 @@ from quorumlab.sim_core.findings.figures.axes import in_words
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
 from quorumlab.sim_core.metrics.outcomes import Statistic
 from quorumlab.sim_core.text.escaping import printable
+from quorumlab.sim_core.text.math_titles import as_plain
 
 SIZE = (240, 180)
 SMALL_SIZE = (170, 130)
@@ -69,7 +70,7 @@ def outcomes_chart(views: Views, sweep: Sweep) -> FigureChart:
     if not found.colors or any(len(each) > 1 for each in panels):
         own |= dict.fromkeys(("color", "strokeDash", "shape"), "independent")
     title = {
-        "text": in_words(f"Results by {some([factors[k].name for k in found.shown])}"),
+        "text": as_plain(f"Results by {some([factors[k].heading for k in found.shown])}"),
         "subtitle": list(map(printable, [_note(tables), *tables[0].notes[1:]])),
         "offset": 14,
     }
@@ -131,7 +132,7 @@ def _panel(table: FigureTable, letter: str) -> Any:
     """Return the chart of one panel."""
     placed = Placement(table, room=MAX_LEVEL_LABELS)
     spec = placed.specification()
-    text = f"({letter}) {printable(table.title)}"
+    text = f"({letter}) {as_plain(table.title)}"
     spec["title"] = {"text": text, "fontSize": 13, "offset": 6, "limit": 300}
     if table.on_intervals:
         spec["title"] |= {"subtitle": table.on_intervals, "subtitleFontSize": 11}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import pandas as pd
@@ -15,19 +15,21 @@ STYLES = ["colour", "fill", "shape", "minus"]
 
 
 def csv_of(chart: Chart) -> str:
-    """Return the tables of a figure, or the data of another chart's layers, one below the other.
-
-    A list of numbers becomes one cell, with spaces between them.
-    """
+    """Return the tables of a figure, or the data of another chart's layers, one below the other."""
     if isinstance(chart, FigureChart):
-        frames = [table.to_frame() for table in chart.tables]
-    else:
-        own = {id(frame): frame for frame in _frames(chart)}.values()
-        frames = [frame.drop(columns=STYLES, errors="ignore") for frame in own]
-    names = dict.fromkeys(name for frame in frames for name in frame)
-    if isinstance(chart, FigureChart):  # the factors of all panels come first
-        factors = (name for frame in frames for name in frame.loc[:, :"outcome"].columns[:-1])
-        names = dict.fromkeys(factors) | names
+        return csv_of_frames([table.to_frame() for table in chart.tables])
+    own = {id(frame): frame for frame in _frames(chart)}.values()
+    return csv_of_frames([], *(frame.drop(columns=STYLES, errors="ignore") for frame in own))
+
+
+def csv_of_frames(tables: Sequence[pd.DataFrame], *others: pd.DataFrame) -> str:
+    """Return the tables of a figure's panels and further rows, one below the other.
+
+    The factors of all panels come first. A list of numbers becomes one cell, with spaces between them.
+    """
+    frames = [*tables, *others]
+    factors = (name for frame in tables for name in frame.loc[:, :"outcome"].columns[:-1])
+    names = dict.fromkeys([*factors, *(name for frame in frames for name in frame)])
     columns: dict[Any, list[Any]] = {name: [] for name in names}
     for frame in frames:
         for name, cells in columns.items():
@@ -36,7 +38,7 @@ def csv_of(chart: Chart) -> str:
 
 
 def _cells(column: pd.Series[Any]) -> list[Any]:
-    values = column.tolist()
+    values = [None if value is pd.NA else value for value in column.tolist()]
     if column.dtype != object:
         return values
     return [" ".join(map(str, value)) if isinstance(value, list) else value for value in values]

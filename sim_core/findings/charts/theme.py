@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import colorsys
 import json
 import math
 import re
@@ -23,19 +22,10 @@ from quorumlab.sim_core.findings.charts.metadata import (
     png_with_title,
     svg_with_title,
 )
+from quorumlab.sim_core.findings.colours import BLACK, BLUE, palette
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_json
 
-PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
-"""Colours that colour-blind readers can tell apart (Okabe and Ito 2008), without the yellow."""
-BLUE, VERMILLION, GREEN, PURPLE, ORANGE, SKY, BLACK = PALETTE
-TABLEAU = (
-    "#4c78a8", "#f58518", "#54a24b", "#e45756", "#b279a2", "#9d755d", "#439894", "#b79a20", "#d67195", "#79706e",
-    "#9ecae9", "#ffbf79", "#88d27a", "#ff9d98", "#d6a5c9", "#d8b5a5", "#83bcb6", "#f2cf5b", "#fcbfd2", "#bab0ac",
-)  # fmt: skip
-"""Vega's scheme `tableau20`, with its strong colours first."""
-GOLDEN_ANGLE = 0.381966
-"""As a share of the circle. Hues at this distance never repeat."""
 SHAPES = ("circle", "square", "triangle-up", "diamond", "cross", "triangle-down", "triangle-left", "triangle-right")  # fmt: skip
 DASHES = ([1, 0], [7, 4], [1, 4], [9, 4, 1, 4])
 """Line styles, so that curves differ in print and where one hides another."""
@@ -79,17 +69,6 @@ CONFIG: dict[str, Any] = {
     "text": {"color": INK, "fontSize": 12},
     "rule": {"strokeWidth": 2},
 }  # fmt: skip
-
-
-def palette(n: int) -> list[str]:
-    """Return `n` different colours. Vega would repeat a shorter list, so that two values look alike."""
-    if n <= len(PALETTE):
-        return list(PALETTE[:n])
-    hues = (
-        colorsys.hls_to_rgb(k * GOLDEN_ANGLE % 1, (0.3, 0.45, 0.6)[k % 3], 0.8)
-        for k in range(n - len(TABLEAU))
-    )
-    return [*TABLEAU[:n], *(f"#{bytes(round(255 * c) for c in hue).hex()}" for hue in hues)]
 
 
 def cycled_dashes(n: int) -> list[list[int]]:
@@ -165,7 +144,8 @@ class Picture:
     name: str
     """File name without a suffix."""
     svg: str
-    """An element that `dark_style` adapts to dark pages."""
+    """An element that `dark_style` adapts to dark pages. For a study's figure, it is an image."""
+    caption: str = ""
 
     def contents(self, origin: str = "") -> dict[str, str | bytes]:
         """Return the chart's files by name: SVG, for light and dark pages, PNG and PDF.

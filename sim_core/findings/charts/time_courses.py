@@ -132,13 +132,15 @@ class DefaultCourses:
     ) -> dict[str, FigureTable]:
         if not curves.labels:
             return {}
-        layout = Layout(tuple(curves.labels), (curves.color,), True, True)
+        color = self.source.words.titled(curves.color)
+        layout = Layout(tuple(curves.labels), (color,), True, True)
         found = replace(arrange(layout, None, [0]), notes=(curves.note,))
         return courses_of(self.source, found, names, begin)
 
     def _chart(self, table: FigureTable, *below: Spec) -> FigureChart:
         found = table.arrangement
         is_by_point = found.color is not None and found.color.values == found.layout.labels
+        is_by_point = is_by_point and not found.layout.factors[0].titles_of_values
         placed = Placement(
             table, colours=self._of_points(found.layout.labels) if is_by_point else None
         )

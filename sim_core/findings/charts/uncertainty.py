@@ -13,7 +13,8 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.tornado import Tornado
 from quorumlab.sim_core.analysis.spans import span_notes
 from quorumlab.sim_core.analysis.uncertainty.inputs import Influence, Information
-from quorumlab.sim_core.findings.charts.theme import BLUE, INK, ORANGE, Colours
+from quorumlab.sim_core.findings.charts.theme import INK, Colours
+from quorumlab.sim_core.findings.colours import BLUE, ORANGE
 from quorumlab.sim_core.findings.figures.axes import metric_label
 from quorumlab.sim_core.metrics.meanings import Metric
 

@@ -19,20 +19,13 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
-from quorumlab.sim_core.findings.charts.theme import (
-    BLUE,
-    DASHES,
-    GREY,
-    GRID,
-    INK,
-    VERMILLION,
-    cycled_dashes,
-    palette,
-)
+from quorumlab.sim_core.findings.charts.theme import DASHES, GREY, GRID, INK, cycled_dashes
+from quorumlab.sim_core.findings.colours import BLUE, VERMILLION, palette
 from quorumlab.sim_core.findings.figures.arrangement import MAX_PANELS
-from quorumlab.sim_core.findings.figures.axes import Axis, factor_axis, has_axis, in_words
-from quorumlab.sim_core.findings.figures.roles import POINT
+from quorumlab.sim_core.findings.figures.axes import Axis, factor_axis, has_axis
+from quorumlab.sim_core.findings.figures.wording import with_heading
 from quorumlab.sim_core.text.escaping import printable
+from quorumlab.sim_core.text.math_titles import as_plain
 
 Spec = dict[str, Any]
 MAX_TICKS = 25
@@ -86,7 +79,7 @@ _NEUTRAL = {"color": {"value": GREY}}
 IS_NEUTRAL = {"filter": "datum.is_neutral"}
 IS_COLOURED = {"filter": "!datum.is_neutral && !datum.k"}
 _MEASURED = {"filter": "!datum.is_theory && !datum.k"}
-_LOST = {"filter": "datum.lost > 0 && !datum.k"}
+IS_LOST = {"filter": "datum.lost > 0 && !datum.k"}
 _NEIGHBOURS = {"window": [{"op": op, "field": "low", "as": op} for op in ("lag", "lead")], "groupby": [CURVE]}  # fmt: skip
 _HAS_NO_BAND = {"filter": "!isValid(datum.lag) && !isValid(datum.lead)"}
 """A band needs two intervals side by side, so a single one is drawn as a line."""
@@ -101,12 +94,12 @@ ROW_PER_RUN = [
 This must be a transform of the whole chart. If a layer in a panel flattens a list, Vega-Lite gives the
 axis a wrong range, or fails.
 """
-_CROSS = {"type": "text", "text": "×", "color": VERMILLION, "fontSize": 16, "fontWeight": "bold"}
-_AT_FOOT = _CROSS | {"y": "height", "dy": -4, "color": INK}
+CROSS = {"type": "text", "text": "×", "color": VERMILLION, "fontSize": 16, "fontWeight": "bold"}
+_AT_FOOT = CROSS | {"y": "height", "dy": -4, "color": INK}
 _ENDS = [{"op": op, "field": "shade", "as": op} for op in ("min", "max")]
 _ON_LIGHT = {"test": "datum.shade > 0.45 * datum.min + 0.55 * datum.max", "value": "black"}
 _DOT = {"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}
-LOST_AT_FOOT = layer(_AT_FOOT, _LOST, x="$x", tooltip="$tooltip")
+LOST_AT_FOOT = layer(_AT_FOOT, IS_LOST, x="$x", tooltip="$tooltip")
 TEMPLATES: dict[str, Spec] = {
     "curves": {
         "transform": ROW_PER_RUN,
@@ -132,10 +125,10 @@ TEMPLATES: dict[str, Spec] = {
     "map": {
         "transform": [{"calculate": "$shade", "as": "shade"}, {"joinaggregate": _ENDS}],
         "layer": [
-            layer({"type": "rect", "color": GRID}, _LOST, **_CELL, tooltip="$tooltip"),
+            layer({"type": "rect", "color": GRID}, IS_LOST, **_CELL, tooltip="$tooltip"),
             layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "shade", "type": "quantitative", "title": "$key_title", "scale": {"scheme": "viridis"}, "legend": "$key"}),
             layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
-            layer(_CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, _LOST, **_CELL, tooltip="$tooltip"),
+            layer(CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, IS_LOST, **_CELL, tooltip="$tooltip"),
         ],
     },
     "scatter": {
@@ -166,22 +159,29 @@ def number_in_tooltip(field: str, title: str) -> Spec:
     return in_tooltip(field, title, type="quantitative", format=",.6~g")
 
 
+def _shown(factor: Factor, level: Any) -> str:
+    is_titled = level in factor.titles_of_values
+    return as_plain(factor.label(level)) if is_titled else printable(factor.text(level))
+
+
 def texts_of(factor: Factor) -> list[str]:
     """Return the values of a factor as a chart shows them."""
-    return [printable(factor.text(level)) for level in factor.levels]
+    return [_shown(factor, level) for level in factor.levels]
 
 
 def columns_of(factor: Factor, k: int) -> dict[str, list[Any]]:
     """Return the fields of the factor k, with a value for each of its levels."""
     texts = texts_of(factor)
-    name = "" if factor.name == POINT else f"{in_words(factor.name)} "
     columns: dict[str, list[Any]] = {
         f"f{k}": [*map(float, factor.levels)] if has_axis(factor) else texts,
         f"t{k}": texts,
         f"c{k}": list(range(len(texts))),
     }
     if len(texts) <= MAX_PANELS:
-        columns[f"p{k}"] = [f"{code:02}{name}{text}" for code, text in enumerate(texts)]
+        columns[f"p{k}"] = [
+            f"{code:02}{as_plain(with_heading(factor, level, ' '))}"
+            for code, level in enumerate(factor.levels)
+        ]
     return columns
 
 
@@ -203,7 +203,7 @@ def ticks_of(axis: Axis) -> Spec:
 def number_encoding(field: str, axis: Axis, padding: int = 12) -> Spec:
     """Return the encoding of a field on an axis of numbers."""
     scale = scale_of(axis) | {"zero": axis.has_zero, "nice": False, "padding": padding}
-    title = printable(axis.title)
+    title = as_plain(axis.title)
     return {"field": field, "type": "quantitative", "title": title, "scale": scale, "axis": ticks_of(axis)}  # fmt: skip
 
 
@@ -254,21 +254,21 @@ def named_colours(texts: Sequence[str], field: str, title: str | None) -> Spec:
 def _colours(factor: Factor, k: int) -> Spec:
     """Return the encodings of a factor as the colour. Numbers get shades, and many of them a gradient."""
     texts = texts_of(factor)
-    found = named_colours(texts, f"t{k}", in_words(factor.name))
+    found = named_colours(texts, f"t{k}", as_plain(factor.heading))
     if factor.is_number and len(texts) <= MAX_IN_KEY:
         shades = [STEPS[round(place)] for place in np.linspace(0, len(STEPS) - 1, len(texts))]
         colour = found["color"] | {"scale": {"domain": texts, "range": shades}}
         return found | {"color": colour, "dash": NO_COLOUR["dash"]}
     if has_axis(factor):
         axis = factor_axis(factor)
-        colour = {"field": f"f{k}", "type": "quantitative", "title": axis.title}
+        colour = {"field": f"f{k}", "type": "quantitative", "title": as_plain(axis.title)}
         colour |= {"scale": scale_of(axis) | {"scheme": SHADES}, "legend": GRADIENT | ticks_of(axis)}  # fmt: skip
         if (
             axis.scale == "symlog"
         ):  # its key would be wrong (see `axis_parts`), so the ranks get the shades
             ranks = np.linspace(0, len(texts) - 1, 5).round().astype(int).tolist()
             key = GRADIENT | _labelled(ranks, [texts[rank] for rank in ranks])
-            colour |= {"field": f"c{k}", "title": axis.name, "scale": {"scheme": SHADES}, "legend": key}  # fmt: skip
+            colour |= {"field": f"c{k}", "title": as_plain(axis.name), "scale": {"scheme": SHADES}, "legend": key}  # fmt: skip
         return found | {"color": colour, "dash": NO_COLOUR["dash"]}
     return found
 
@@ -293,7 +293,7 @@ def factor_parts(
         "labelPadding": 5,
         "tickCount": len(texts),
     }
-    named: Spec = {"field": f"t{k}", "type": "ordinal", "title": in_words(factor.name)}
+    named: Spec = {"field": f"t{k}", "type": "ordinal", "title": as_plain(factor.heading)}
     categories = named | {"scale": {"domain": texts}, "axis": labels}
     x = categories
     if has_axis(factor):

@@ -28,22 +28,19 @@ from quorumlab.sim_core.analysis.comparison.sweeps.lines import varying_axes
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.findings.charts import view_parts
 from quorumlab.sim_core.findings.charts.assembly import layered
-from quorumlab.sim_core.findings.charts.of_table import (
-    Placement,
-    is_dot_drawn,
-    value_parts,
-    value_tooltip,
-)
+from quorumlab.sim_core.findings.charts.encodings import is_dot_drawn
+from quorumlab.sim_core.findings.charts.layers import value_parts, value_tooltip
+from quorumlab.sim_core.findings.charts.of_table import Placement
 from quorumlab.sim_core.findings.charts.sections import FigureChart
-from quorumlab.sim_core.findings.charts.theme import CONFIG, PALETTE, cycled_dashes, palette
+from quorumlab.sim_core.findings.charts.theme import CONFIG, cycled_dashes
 from quorumlab.sim_core.findings.charts.view_parts import Spec, columns_of, factor_parts
+from quorumlab.sim_core.findings.colours import PALETTE, palette
 from quorumlab.sim_core.findings.figures.arrangement import (
     MAX_PANELS,
     Arrangement,
     arrange,
     is_beside_lines,
 )
-from quorumlab.sim_core.findings.figures.axes import in_words
 from quorumlab.sim_core.findings.figures.marks import Subject
 from quorumlab.sim_core.findings.figures.over_factors import (
     MAX_DOTS,
@@ -56,7 +53,9 @@ from quorumlab.sim_core.findings.figures.over_factors import (
 )
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable, Kind
+from quorumlab.sim_core.findings.figures.wording import titled_layout
 from quorumlab.sim_core.text.escaping import for_json, printable
+from quorumlab.sim_core.text.math_titles import as_plain
 
 MAX_ALL_PANELS = 16
 MAX_SCATTERS = 9
@@ -83,7 +82,7 @@ class Views:
 
     def __init__(self, layout: Layout, source: Source) -> None:
         """If the source has a sweep, its findings decide on the usual metric and axes."""
-        self.layout = layout
+        self.layout = titled_layout(layout, source.words)
         self.source = source
         self._displays: dict[str, Display] = {}
 
@@ -177,7 +176,7 @@ class Views:
             panels.append(layered(spec))
         note = notes[0] if len(set(notes)) == 1 else "points that differ in one factor"
         subtitle = [printable(f"{note}; {self._display(metric).on_runs}")]
-        title = {"text": printable(map_title(self._subject(metric))), "subtitle": subtitle}
+        title = {"text": as_plain(map_title(self._subject(metric))), "subtitle": subtitle}
         scales = {"y": "shared", "color": "independent", "strokeDash": "independent"}
         chart = alt.ConcatChart(concat=panels, columns=3, title=title, resolve={"scale": scales})
         return FigureChart(chart, tables)
@@ -246,9 +245,11 @@ class Views:
         for block in layout.blocks[k] if layout.is_grid else ():
             is_on_line[block] = 1
         return factor_parts(factor, k, is_grid=layout.is_grid) | {
-            "words": in_words(factor.name),
+            "words": as_plain(factor.heading),
             "levels": columns_of(factor, k),
-            "is_string": [isinstance(level, str) for level in factor.levels],
+            "is_string": [
+                isinstance(x, str) or x in factor.titles_of_values for x in factor.levels
+            ],
             "codes": layout.codes[:, k].tolist(),
             "is_on_line": is_on_line.tolist(),
             "is_beside": [*map(int, is_beside_lines(layout, k))],
@@ -274,8 +275,8 @@ class Views:
         values = numbers["value"].tolist()
         return {
             "name": printable(name),
-            "title": printable(subject.heading),
-            "map_title": printable(map_title(subject)),
+            "title": as_plain(subject.heading),
+            "map_title": as_plain(map_title(subject)),
             "parts": value_parts(display.axis, values, shows_groups=display.shows_groups),
             "tooltip": value_tooltip(name),
             "on_curves": display.on_curves,

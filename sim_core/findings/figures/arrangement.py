@@ -15,7 +15,7 @@ curves are `grid, size 100`, `grid, size 400` and `control`.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 import numpy as np
@@ -50,6 +50,8 @@ class Arrangement:
     """The factors that have a role only because they cannot be averaged."""
     notes: tuple[str, ...]
     """What has been left out."""
+    title_of_color: str | None = None
+    """Replaces the words above the legend."""
 
     @property
     def shown(self) -> list[int]:
@@ -70,9 +72,10 @@ class Arrangement:
     def color(self) -> Factor | None:
         """The factor of the legend. Several colours are joined into one, such as `gossip, fanout 2`."""
         factors = [self.layout.factors[axis] for axis in self.colors]
-        if len(factors) < 2:
-            return next(iter(factors), None)
-        return _joined(factors, self.layout.codes[:, self.colors])
+        if not factors:
+            return None
+        factor = _joined(factors, self.layout.codes[:, self.colors]) if factors[1:] else factors[0]
+        return factor if self.title_of_color is None else replace(factor, title=self.title_of_color)
 
     @cached_property
     def color_codes(self) -> Codes:
@@ -80,8 +83,9 @@ class Arrangement:
         return _groups(self.layout.codes, self.colors)
 
     def names(self, axes: Sequence[int]) -> str:
-        """Return the names of some factors, for a note."""
-        return some([self.layout.factors[axis].name for axis in axes])
+        """Return the words for some factors, for a note."""
+        factors = (self.layout.factors[axis] for axis in axes)
+        return some([factor.title or factor.name for factor in factors])
 
 
 def arrange(
@@ -157,7 +161,7 @@ def _cells_over(layout: Layout, x: int | None, hidden: Sequence[int]) -> Codes:
 def _part_of(layout: Layout, cells: Codes) -> Layout:
     if len(cells) == len(layout.labels):
         return layout
-    factors = (Factor(f.name, tuple(f.values[cell] for cell in cells)) for f in layout.factors)
+    factors = (replace(f, values=tuple(f.values[cell] for cell in cells)) for f in layout.factors)
     labels = tuple(layout.labels[cell] for cell in cells)
     return Layout(labels, tuple(factors), layout.is_grid, layout.has_own_names)
 
@@ -208,11 +212,12 @@ def _joined(factors: Sequence[Factor], codes: Codes) -> Factor:
         texts.append(", ".join(_level_in_words(factors[k], row[k]) for k in sorted(named)))
     if len(set(texts)) < len(texts):  # the strings have commas of their own
         texts = [f"{text} ({number})" for number, text in enumerate(texts, 1)]
-    return Factor(", ".join(factor.name for factor in factors), tuple(texts))
+    title = ", ".join(filter(None, (factor.heading for factor in factors)))
+    return Factor(", ".join(factor.name for factor in factors), tuple(texts), title)
 
 
 def _level_in_words(factor: Factor, code: int) -> str:
     level = factor.levels[code]
-    return (
-        level if isinstance(level, str) else f"{factor.name.replace('_', ' ')} {factor.text(level)}"
-    )
+    if isinstance(level, str) or level in factor.titles_of_values:
+        return factor.label(level)
+    return f"{factor.heading} {factor.text(level)}".strip()

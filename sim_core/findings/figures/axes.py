@@ -41,11 +41,21 @@ class Axis:
     least: float = -math.inf
     most: float = math.inf
     """With `least`, the values that are possible. An interval that reaches beyond is cut there."""
+    detail_of: str = ""
+    """The heading, if the name only completes it, as "mean of the last 100 steps" does."""
+    is_titled: bool = False
+    """Whether the name is a title that the study has given, to which nothing is added."""
+
+    @property
+    def full_name(self) -> str:
+        """The name for a picture without a heading."""
+        return f"{self.detail_of}: {self.name}" if self.detail_of else self.name
 
     @property
     def title(self) -> str:
         """The name, with the scale if that is not linear."""
-        return self.name if self.scale == "linear" else f"{self.name}, log scale"
+        is_whole = self.scale == "linear" or self.is_titled
+        return self.name if is_whole else f"{self.name}, log scale"
 
 
 def drawable(values: ArrayLike) -> Values:
@@ -144,7 +154,7 @@ def has_axis(factor: Factor) -> bool:
 def factor_axis(factor: Factor, *, is_log: bool = False) -> Axis:
     """Return the axis of a factor that `has_axis`. It is logarithmic if that spreads the values more evenly."""
     levels = np.array(factor.levels, dtype=np.float64)
-    axis = number_axis(in_words(factor.name), levels, is_log=is_log or _suits_logarithms(levels))
+    axis = number_axis(factor.heading, levels, is_log=is_log or _suits_logarithms(levels))
     # A 0 then stands about as far from the next value as that value from its own neighbour.
     return replace(axis, linear_up_to=axis.linear_up_to / 4)
 

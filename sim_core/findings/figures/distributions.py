@@ -14,10 +14,11 @@ import pandas as pd
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.ratios import divided
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.figures.axes import Axis, number_axis
+from quorumlab.sim_core.findings.figures.axes import Axis
 from quorumlab.sim_core.findings.figures.marks import ZERO_CONTROL, Subject, runs_per_point
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.figures.values import values_of
+from quorumlab.sim_core.findings.figures.wording import values_axis
 
 WHISKER = 1.5
 """Whiskers reach the last run within so many heights of the box, as Tukey's do."""
@@ -42,7 +43,7 @@ def boxes(subject: Subject) -> FigureTable:
     names = ["cell", "value", "low", "high", "runs", "q1", "q3", "outliers"]
     numbers = pd.DataFrame(found, columns=names)
     rows = subject.rows(numbers.pop("cell").to_numpy(np.intp), 0).join(numbers)
-    axis = number_axis(subject.axis_name, runs["value"].to_numpy(), is_log="y" in subject.log)
+    axis = values_axis(subject, runs["value"].to_numpy(), is_log="y" in subject.log)
     on_marks = [f"quartiles and median of the runs{_pooled(subject)}", subject.on_apart("box")]
     notes = subject.all_notes([*on_marks, *words], *more)
     return FigureTable(
@@ -76,10 +77,10 @@ def cumulative(subject: Subject) -> FigureTable:
         pd.concat(parts, ignore_index=True),
         subject.arrangement,
         subject.entries,
-        Axis("share of runs with at most this value", has_zero=True),
+        Axis("cumulative share of the runs", has_zero=True),
         subject.heading,
         subject.all_notes([*on_marks, *words], *more),
-        number_axis(subject.axis_name, runs["value"].to_numpy(), is_log=bool(subject.log)),
+        values_axis(subject, runs["value"].to_numpy(), is_log=bool(subject.log)),
     )
 
 

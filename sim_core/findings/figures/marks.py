@@ -16,6 +16,7 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, group_codes
+from quorumlab.sim_core.analysis.estimates import Estimate
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.named_outcomes import setting_of
 from quorumlab.sim_core.analysis.running_sums import Flags
@@ -48,6 +49,7 @@ class Subject:
     log: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     """What the entries are."""
+    estimate: Estimate = Estimate()  # noqa: RUF009 - a tuple
 
     @property
     def labels(self) -> Sequence[str]:
@@ -63,24 +65,18 @@ class Subject:
     def heading(self) -> str:
         """The title of the figure."""
         name = self.entries[0].name
-        return self.title or metric_label(name, self.source.meanings.of(name)).title
-
-    @property
-    def axis_name(self) -> str:
-        """The title of the axis of the values. Several entries keep a unit that they share."""
-        if self.controls is not None:
-            return "ratio to the control"
-        labels = [metric_label(e.name, self.source.meanings.of(e.name)) for e in self.measured]
-        if len(labels) == 1:
-            return labels[0].axis
-        units = {label.unit for label in labels}
-        return f"value ({labels[0].unit})" if len(units) == 1 and labels[0].unit else "value"
+        title = self.source.words.title_of_result(name, with_unit=False)
+        is_detail = (outcome := self.source.meanings.outcome(name)) is not None and outcome.detail
+        if self.title or (title and not is_detail):
+            return self.title or str(title)
+        return metric_label(name, self.source.meanings.of(name)).title
 
     @property
     def is_share(self) -> bool:
         """Whether no value can exceed 1."""
         meanings = self.source.meanings
-        return self.controls is None and all(meanings.of(e.name).is_share for e in self.entries)
+        is_plain = self.controls is None and self.estimate.estimator != "sd"
+        return is_plain and all(meanings.of(e.name).is_share for e in self.entries)
 
     @cached_property
     def is_first_of_point(self) -> Flags:
@@ -110,6 +106,28 @@ class Subject:
         found = self.arrangement
         mark = "panel" if {*found.apart} <= {*found.panels} else mark
         return f"a separate {mark} for each {found.names(found.apart)}" if found.apart else ""
+
+    def on_estimate(self, *, has_ends: bool) -> str:
+        """Return the words for what the marks are."""
+        found = self.arrangement
+        if not self.is_pooled.any():
+            return self.estimate.in_words(has_ends=has_ends)
+        words = f"mean over {found.names(found.averaged)}"
+        if not self.estimate.is_mean:
+            words += f" of each point's {self.estimate.name.removesuffix(' of the runs')}"
+        if self.estimate.errorbar not in (None, "none"):
+            words += ", which has no error bar"
+        return words
+
+    def on_lacking_ends(self, rows: pd.DataFrame) -> list[str]:
+        """Return a note if the figure has asked for error bars that some of its marks cannot have."""
+        estimate = self.estimate
+        if not estimate.is_asked or estimate.errorbar == "none" or self.is_pooled.any():
+            return []
+        if self.controls is not None and estimate.errorbar in (None, "ci"):
+            return [] if estimate.is_mean else ["a ratio has an interval only for means"]
+        is_lacking = rows["value"].notna() & rows["low"].isna() & (rows["runs"] > 0)
+        return ["no error bar where a point has too few runs"] if is_lacking.any() else []
 
     def rows(self, cells: Codes, entry: int, *, is_neutral: bool | Flags = False) -> pd.DataFrame:
         """Return the first columns of a table's rows, given a cell for each row."""

@@ -1,8 +1,9 @@
-"""Tables of means over factors: curves, heat maps, stacked bars, and the dots of a sample."""
+"""Tables of estimates over factors: curves, bars, heat maps, stacked shares, and the dots of a sample."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -17,9 +18,7 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.axes import (
     Axis,
     factor_axis,
-    full_title,
     has_axis,
-    number_axis,
 )
 from quorumlab.sim_core.findings.figures.marks import (
     MarkSums,
@@ -35,7 +34,8 @@ from quorumlab.sim_core.findings.figures.point_means import (
     cell_means,
     single_runs,
 )
-from quorumlab.sim_core.findings.figures.table import FigureTable, Kind
+from quorumlab.sim_core.findings.figures.table import Entry, FigureTable, Kind
+from quorumlab.sim_core.findings.figures.wording import values_axis, with_asked_ends
 
 MAX_DOTS = 2_000
 """Single runs or points in one chart."""
@@ -78,12 +78,14 @@ def display_of(subject: Subject) -> Display:
     )
     layout = subject.arrangement.layout
     is_plain = len(subject.entries) == 1 and subject.controls is None
+    is_plain = is_plain and not subject.estimate.is_asked
     response = subject.source.response(layout, subject.entries[0].name) if is_plain else None
     has_groups = response is not None and response.groups is not None
     runs = pd.concat([single_runs(subject, entry) for entry in subject.measured])
     widths = (high - low)[~np.isnan(high - low)]
     on_intervals = ""
-    if len(widths) and not has_groups:
+    is_asked = subject.estimate.is_asked
+    if len(widths) and not (has_groups or is_asked):
         # Bands as wide as this would hide the curves.
         if len(layout.factors) > 1 and np.median(widths) > _span(value) / 2:
             on_intervals = f"means, whose 95 % intervals are about ± {plain(np.median(widths) / 2)}"
@@ -96,6 +98,7 @@ def display_of(subject: Subject) -> Display:
         dots = {str(label): own.tolist() for label, own in first.groupby("label")["value"]}
     is_log = "y" in subject.log or (is_plain and layout.is_grid and _is_crowded(value, runs))
     drawn = np.concatenate([*(each.numbers["value"] for each in means), *dots.values()])
+    drawn = with_asked_ends(subject, drawn, np.concatenate([low, high]))
     axis = axis_of(subject, drawn, runs, is_log=is_log)
     shows_intervals = bool(len(widths)) and not (has_groups or on_intervals)
     on_runs = runs_per_point(sizes)
@@ -117,27 +120,36 @@ def _is_crowded(means: Values, runs: pd.DataFrame) -> bool:
 
 
 def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -> FigureTable:
-    """Return the table of the kind `curves`, `map` or `scatter`. Pass the `display` if it is known."""
+    """Return the table of the kind `curves`, `columns`, `map` or `scatter`. Pass the `display` if it is known."""
     display = display or display_of(subject)
     found = subject.arrangement
     assert found.x is not None
     is_pooled = kind != "scatter" and bool(subject.is_pooled.any())
     if kind == "scatter":
         rows = _dots(subject, display)
-        on_marks = "dots: points; line: mean"
+        each = "points" if subject.estimate.is_mean else f"each point's {subject.estimate.name}"
+        on_marks = f"dots: {each}; line: mean"
     else:
         rows = _rows(subject, _of_marks(subject, display.means))
         on_marks = display.on_curves if kind == "curves" else "means"
+        if is_pooled or subject.estimate.is_asked:
+            on_marks = subject.on_estimate(has_ends=kind != "map" and display.shows_intervals)
     axis = display.axis
     if is_pooled:
-        on_marks = f"mean over {found.names(found.averaged)}"
-        is_log = axis.scale != "linear"
-        axis = number_axis(axis.name, rows["value"].to_numpy(), is_log=is_log)
+        axis = values_axis(subject, rows["value"].to_numpy(), is_log=axis.scale != "linear")
     elif kind == "curves" and display.dots:
         rows["single_runs"] = [display.dots.get(subject.labels[cell], []) for cell in rows["cell"]]
     factor = found.layout.factors[found.x]
-    on_apart = "" if kind == "scatter" else subject.on_apart("curve")
+    on_apart = (
+        "" if kind == "scatter" else subject.on_apart("bar" if kind == "columns" else "curve")
+    )
     on_ratios = dict.fromkeys(note for each in display.means for note in each.notes)
+    has_ends = kind in ("curves", "columns")
+    on_ratios |= dict.fromkeys(subject.on_lacking_ends(rows) if has_ends else ())
+    if kind == "scatter" and subject.estimate.errorbar not in (None, "none"):
+        on_ratios["the dots of a sample have no error bars"] = None
+    if kind == "columns":
+        axis = replace(axis, has_zero=axis.scale != "log")
     return FigureTable(
         kind,
         rows,
@@ -147,7 +159,7 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         map_title(subject) if kind == "map" else subject.heading,
         subject.all_notes([on_marks, on_apart, display.on_runs], *on_ratios),
         factor_axis(factor, is_log="x" in subject.log) if has_axis(factor) else None,
-        shows_intervals=kind == "curves" and display.shows_intervals and not is_pooled,
+        shows_intervals=has_ends and display.shows_intervals and not is_pooled,
         on_intervals=display.on_intervals if kind == "curves" and not is_pooled else "",
         on_runs=display.on_runs,
         shows_groups=display.shows_groups and not is_pooled,
@@ -159,7 +171,7 @@ def map_title(subject: Subject) -> str:
     name = subject.entries[0].name
     outcome = subject.source.meanings.outcome(name)
     if outcome and outcome.detail and not subject.title:
-        return full_title(name, subject.source.meanings)
+        return subject.source.words.result(name)
     return subject.heading
 
 
@@ -177,6 +189,36 @@ def stacked_bars(subject: Subject, *, is_whole: bool) -> FigureTable:
     axis = Axis("share", least=0, most=1)
     notes = subject.all_notes(words)
     return FigureTable("bars", rows, found, subject.entries, axis, subject.heading, notes)
+
+
+def phases(subject: Subject) -> FigureTable:
+    """Return the most frequent entry of each cell of a heat map, with its share of the runs.
+
+    If several entries are equally frequent, the cell gets a further entry, since any choice would be false.
+    """
+    means = [cell_means(subject, entry) for entry in subject.entries]
+    of_marks = _of_marks(subject, means)
+    shares = np.array([numbers["value"][:, 0] for numbers in of_marks])
+    winners = np.nan_to_num(shares).argmax(axis=0)
+    is_tie = np.isclose(shares, shares.max(axis=0), rtol=1e-9, atol=0).sum(axis=0) > 1
+    marks = np.arange(len(winners))
+    found = subject.arrangement
+    rows = subject.rows(found.first_cells, 0).assign(entry=np.where(is_tie, len(shares), winners))
+    for name in of_marks[0]:
+        rows[name] = np.array([numbers[name][:, 0] for numbers in of_marks])[winners, marks]
+    entries = subject.entries
+    if is_tie.any():
+        words = "(tie)" if any(entry.words == "tie" for entry in entries) else "tie"
+        entries = (*entries, Entry(words, words, is_rest=True))
+    on_marks = ["the most frequent value among the runs", subject.on_apart("cell")]
+    if subject.is_pooled.any():
+        on_marks[0] += f", over all {found.names(found.averaged)}"
+    on_marks.append(runs_per_point(np.concatenate([each.numbers["runs"] for each in means])))
+    if rows["missing"].any() or rows["value"].isna().any():
+        on_marks.append(MISSING)
+    rows = rows.astype({"runs": int, "missing": int})
+    notes = subject.all_notes(on_marks)
+    return FigureTable("phases", rows, found, entries, Axis("share"), subject.heading, notes)
 
 
 def _of_marks(subject: Subject, means: Sequence[CellMeans]) -> list[Numbers]:

@@ -15,6 +15,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.lines import group_codes
 from quorumlab.sim_core.findings.figures.marks import Subject, runs_per_point
 from quorumlab.sim_core.findings.figures.point_means import axis_of, cell_means, single_runs
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
+from quorumlab.sim_core.findings.figures.wording import with_asked_ends
 
 MAX_WITH_INTERVALS = 100
 
@@ -26,7 +27,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     """
     found = subject.arrangement
     layout = found.layout
-    of_x = replace(subject, entries=(across,), controls=None)
+    of_x = replace(subject, entries=(across,), controls=None, title="")
     x = cell_means(of_x, across).numbers
     means = [cell_means(subject, entry) for entry in subject.entries]
     cells = np.arange(len(subject.labels))
@@ -40,9 +41,13 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     ]
     rows = pd.concat(parts, ignore_index=True).astype({"runs": int, "missing": int})
     is_drawn = rows["x"].notna() & rows["value"].notna()
-    shows_intervals = is_drawn.sum() <= MAX_WITH_INTERVALS and rows["low"].notna().any()
+    estimate = subject.estimate
+    has_room = is_drawn.sum() <= MAX_WITH_INTERVALS or estimate.errorbar is not None
+    shows_intervals = has_room and bool(rows[["low", "x_low"]].notna().to_numpy().any())
     words = [f"a dot for each {found.names(hidden)}" if hidden else "means"]
-    if shows_intervals:
+    if estimate.is_asked:
+        words = [*words[: len(hidden)], estimate.in_words(has_ends=shows_intervals)]
+    elif shows_intervals:
         words[0] += ", with 95 % intervals"
     words.append(runs_per_point(rows["runs"].to_numpy()))
     if not is_drawn.all():
@@ -50,11 +55,14 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     x_axis, y_axis = (
         axis_of(
             own,
-            rows[name][is_drawn].to_numpy(),
+            with_asked_ends(own, rows[name][is_drawn].to_numpy(), rows[ends][is_drawn].to_numpy()),
             pd.concat([single_runs(own, entry) for entry in own.measured]),
             is_log=axis in subject.log,
         )
-        for own, name, axis in ((of_x, "x", "x"), (subject, "value", "y"))
+        for own, name, ends, axis in (
+            (of_x, "x", ["x_low", "x_high"], "x"),
+            (subject, "value", ["low", "high"], "y"),
+        )
     )
     on_ratios = dict.fromkeys(note for each in means for note in each.notes)
     return FigureTable(
@@ -66,7 +74,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
         f"{subject.heading} over {across.name}",
         subject.all_notes(words, *on_ratios),
         x_axis,
-        shows_intervals=bool(shows_intervals),
+        shows_intervals=shows_intervals,
     )
 
 

@@ -18,10 +18,9 @@ from dataclasses import replace
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns, before_gaps
+from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns, with_values
 from quorumlab.sim_core.analysis.chance import uses_no_randomness
 from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
 from quorumlab.sim_core.analysis.curves import CARRIED
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.frames import without_settings
@@ -32,7 +31,8 @@ from quorumlab.sim_core.analysis.stored_bands import MAX_VALUES
 from quorumlab.sim_core.config.figures import STEP
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures.arrangement import Arrangement
-from quorumlab.sim_core.findings.figures.axes import metric_label, number_axis
+from quorumlab.sim_core.findings.figures.axes import Axis, number_axis
+from quorumlab.sim_core.findings.figures.each_run import with_lines
 from quorumlab.sim_core.findings.figures.marks import (
     MarkSums,
     Numbers,
@@ -51,6 +51,7 @@ from quorumlab.sim_core.findings.figures.table import (
     steps_per_curve,
 )
 from quorumlab.sim_core.findings.figures.values import formula_of, is_fixed_setting
+from quorumlab.sim_core.findings.figures.wording import values_axis, with_asked_ends
 from quorumlab.sim_core.metrics.names import COLUMNS
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -118,7 +119,7 @@ class TimeCourses:
         clock: str | None = None,
         *,
         begin: int = 0,
-        is_stacked: bool = False,
+        kind: str | None = None,
     ) -> None:
         """Find the steps from `begin` on, or the times. `series` are all series that the runs have."""
         source = subject.source
@@ -126,8 +127,10 @@ class TimeCourses:
         self._subject = subject
         self._clock = clock
         self._begin = begin
-        self._is_stacked = is_stacked
-        self._has_bands = source.has_bands and not (is_stacked or subject.controls)
+        self._is_stacked = kind == "shares"
+        self._has_runs = kind == "runs"
+        is_plain = kind in (None, "line") and not (subject.controls or subject.estimate.is_asked)
+        self._has_bands = source.has_bands and is_plain
         self._formulas = {entry.name: formula_of(entry.name, series) for entry in subject.entries}
         self._operands = {
             name: [each for each in formula.operands if each in series and each != clock]
@@ -202,7 +205,9 @@ class TimeCourses:
 
     def _course(self, name: str, grid: Values) -> Course:
         notes: dict[str, None] = {}
-        if self._has_bands:  # percentiles need all runs of a point in memory
+        if (
+            self._has_bands or self._subject.estimate.needs_runs
+        ):  # all runs of a point are in memory
             n_runs = pd.Series([run.label for run in self._records]).value_counts().max()
             stride = math.ceil(n_runs * len(grid) / MAX_VALUES)
             if stride > 1:
@@ -226,42 +231,53 @@ class TimeCourses:
         if self._clock is None:
             rows[STEP] = rows[STEP].astype(int)
         n_curves = len(subject.arrangement.first_cells) * len(subject.measured)
-        has_room = n_curves <= MAX_BANDS and not (is_stacked or subject.is_pooled.any())
+        if subject.estimate.errorbar == "none":
+            rows[["low", "high"]] = np.nan
+        has_room = n_curves <= MAX_BANDS or subject.estimate.errorbar is not None
+        has_room = has_room and not (is_stacked or subject.is_pooled.any())
         has_intervals = has_room and bool(rows["low"].notna().any())
         used = [name for course in courses for name in course.series]
         is_total = any(source.meanings.of(name).is_count for name in used)
-        name = subject.axis_name + (" so far" if is_total else "")
-        values = rows["value"].to_numpy()
-        y_axis = number_axis(name, values, is_log="y" in subject.log, is_share=subject.is_share)
-        if y_axis.least == 0 and not all(course.is_never_negative for course in courses):
+        values = with_asked_ends(
+            subject, rows["value"].to_numpy(), rows[["low", "high"]].to_numpy()
+        )
+        y_axis = values_axis(subject, values, is_log="y" in subject.log)
+        if is_total and not y_axis.is_titled:
+            y_axis = replace(y_axis, name=f"{y_axis.name} so far")
+        is_size = subject.estimate.estimator in ("sd", "rms")
+        if y_axis.least == 0 and not (is_size or all(c.is_never_negative for c in courses)):
             y_axis = replace(y_axis, least=-math.inf)
         y_axis = replace(y_axis, has_zero=is_total and y_axis.scale == "linear")
-        across = source.time.unit
-        if self._clock is not None:
-            across = metric_label(self._clock, source.meanings.of(self._clock)).axis
+        across = (
+            source.words.result(self._clock) if self._clock else source.words.time(source.time.unit)
+        )
         sizes = np.array([size for course in courses for size in course.sizes])
         on_marks = self._on_marks(has_intervals=has_intervals)
         more = dict.fromkeys(note for course in courses for note in course.notes)
         conditions = {CARRIED: not self._runs.is_carried.isdisjoint(used), THINNED: is_thinned}
         more |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
         more |= dict.fromkeys(note for note, holds in conditions.items() if holds)
+        more |= dict.fromkeys(subject.on_lacking_ends(rows) if has_room else ())
+        if is_total and y_axis.is_titled:
+            more["the values are totals up to each step"] = None
         if subject.failed:
             effect = (
                 "their curves are missing" if subject.arrangement.layout.is_grid else "left out"
             )
             more[f"points without a result: {len(subject.failed):,} ({effect})"] = None
-        return FigureTable(
+        table = FigureTable(
             "areas" if is_stacked else "courses",
             rows,
             subject.arrangement,
             subject.entries,
-            replace(y_axis, name="share") if is_stacked else y_axis,
+            Axis("share", least=0, most=1) if is_stacked else y_axis,
             subject.heading,
             subject.all_notes([on_marks, subject.on_apart("curve"), runs_per_point(sizes)], *more),
             number_axis(across, rows["place"].to_numpy(float), is_log="x" in subject.log),
             shows_intervals=has_intervals,
             clock=self._clock,
         )
+        return with_lines(table, subject, self._runs, courses) if self._has_runs else table
 
     def _on_clock(self, n_times: int) -> Iterator[str]:
         runs = self._runs
@@ -295,7 +311,7 @@ class TimeCourses:
         if self._is_stacked:
             return f"shares of the {mean}"
         if not self._has_bands:
-            return f"{mean} with 95 % interval" if has_intervals else mean
+            return self._subject.on_estimate(has_ends=has_intervals)
         median = f"{mean} of each point's median" if is_pooled else "median"
         return f"{median}, and the central 50 % and 95 % of the runs" if has_intervals else median
 
@@ -318,7 +334,7 @@ def _rows(
         kept = []
         positions = np.arange(len(course.grid), dtype=float) if has_clock else course.grid
         for mark in marks:
-            steps = _with_values(own["value"][mark], positions)
+            steps = with_values(own["value"][mark], positions)
             together = numbers if is_stacked else [own]  # the layers of a stack need the same steps
             curves = np.array([each["value"][mark, steps] for each in together])
             kept.append(steps[extreme_steps(curves, most)])
@@ -330,11 +346,3 @@ def _rows(
         columns = {name: own[name][of_rows, steps] for name in names}
         parts.append(rows.assign(step=course.grid[steps], **columns))
     return pd.concat(parts, ignore_index=True).astype({"runs": int}), is_thinned
-
-
-def _with_values(values: Values, grid: Values) -> Codes:
-    """Return the places of a curve that have a value, and one place in each gap of the curve."""
-    places = np.flatnonzero(~np.isnan(values))
-    if len(places) == len(values):
-        return places
-    return np.union1d(places, places[before_gaps(grid[places])] + 1)

@@ -9,7 +9,13 @@ from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.findings.figures.arrangement import Arrangement
 from quorumlab.sim_core.findings.figures.controls import Controls, controls_of
-from quorumlab.sim_core.findings.figures.roles import Settings, arrangement_of, is_factor, panels_of
+from quorumlab.sim_core.findings.figures.roles import (
+    Settings,
+    arrangement_of,
+    is_factor,
+    panels_of,
+    with_full_names,
+)
 from quorumlab.sim_core.runs.slices import factor_names
 from quorumlab.sim_core.text.messages import similar_names
 
@@ -37,7 +43,7 @@ def expect_drawable(
         ConfigurationError: A figure cannot be drawn from these points.
     """
     for name, whole in figures.items():
-        figure = panels_of(whole, settings)[0]
+        figure = panels_of(with_full_names(whole, settings), settings)[0]
         x = figure.x or STEP
         is_misspelt = x != STEP and bool(similar_names(x, factor_names(settings), likeness=0.8))
         if figure.x is None:  # the results choose x, and so decide what is averaged

@@ -5,7 +5,8 @@ forward and before any mean is taken. A formula of the settings and `step` alone
 point. `relative_to` divides the finished means, as it does over a factor.
 
 The steps of all runs may not fit into memory, so only sums are kept of a point's runs. The exceptions are
-the runs of controls, which every point needs for its pairs, and the runs of one point for its percentiles.
+the runs of controls, which every point needs for its pairs, and the runs of one point for its percentiles
+or for another estimate than its mean.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns, Batch
 from quorumlab.sim_core.analysis.bands import LEVELS
+from quorumlab.sim_core.analysis.estimates import Estimate, relative
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.intervals import Samples
 from quorumlab.sim_core.analysis.named_outcomes import setting_of
@@ -58,6 +60,8 @@ class Course:
     sizes: set[float] = field(default_factory=set)
     """The numbers of runs that a point has at a step."""
     notes: dict[str, None] = field(default_factory=dict)
+    of_controls: dict[str, Values] = field(default_factory=dict)
+    """The estimate of each control, by label."""
 
 
 class _PointRuns:
@@ -93,6 +97,10 @@ class _PointRuns:
         if not len(curves[0].n):  # the point has no runs
             return Pairs(*np.zeros((4, len(self.curve.n))))
         return Pairs(curves[0].n, *(curve.sd for curve in curves))
+
+    def estimated(self, estimate: Estimate) -> dict[str, Values]:
+        """Return `value`, `low` and `high`. The runs must have been kept."""
+        return estimate.of(np.reshape(list(self.runs.values()), (-1, len(self.curve.n))))
 
     def percentiles(self) -> Values:
         """Return the `LEVELS` of the runs as `[5, n_places]`."""
@@ -141,23 +149,35 @@ def add_runs(
     controls = subject.controls.labels if subject.controls else []
     reader = _Reader(subject.source.runs, runs, courses, counts_draws=not has_bands)
     of_controls = dict(reader.points({label: {} for label in controls}, keeps=True))
+    estimate = subject.estimate
+    for label, of_courses in of_controls.items():
+        for course, point in zip(courses, of_courses, strict=True):
+            course.of_controls[label] = point.estimated(estimate)["value"]
+    has_pairs = bool(controls) and not estimate.needs_runs
     partners = {
-        label: {controls[cell]: of_controls[controls[cell]] for cell in own if controls}
+        label: {controls[cell]: of_controls[controls[cell]] for cell in own if has_pairs}
         for label, own in cells.items()
     }
-    for label, of_courses in reader.points(partners, keeps=has_bands):
+    for label, of_courses in reader.points(partners, keeps=has_bands or estimate.needs_runs):
         for place, (course, point) in enumerate(zip(courses, of_courses, strict=True)):
             curve = point.curve
             course.sizes.update(np.unique(curve.n).tolist())
             course.are_events &= curve.are_events
             course.is_never_negative &= curve.is_never_negative
-            numbers = {"value": curve.mean, "sd": curve.sd}
+            of_point = {"value": curve.mean, "sd": curve.sd}
             if has_bands:
-                numbers = dict(zip(BANDS, point.percentiles(), strict=True))
+                of_point = dict(zip(BANDS, point.percentiles(), strict=True))
+            elif estimate.needs_runs:
+                of_point = point.estimated(estimate)
             for cell in cells[label]:
-                if controls:
+                numbers = of_point
+                if has_pairs:
                     control = of_controls[controls[cell]][place]
                     numbers = _ratios(course, point, control, controls[cell], label)
+                elif controls:
+                    divisors = course.of_controls[controls[cell]]
+                    numbers = relative(of_point, divisors, estimate)
+                    course.notes |= dict.fromkeys([ZERO_CONTROL] if (divisors == 0).any() else [])
                 columns = {name: own[np.newaxis] for name, own in numbers.items()}
                 course.sums.add(np.array([cell]), columns | {"runs": curve.n[np.newaxis]})
 
@@ -175,6 +195,23 @@ def _ratios(
     if (ratios.is_unbounded & (other.mean != 0)).any():
         course.notes[UNBOUNDED] = None
     return {"value": ratios.value, "low": ratios.low, "high": ratios.high}
+
+
+def formula_values(
+    course: Course, batch: Batch, grid: Values, series: Mapping[str, Values], clock: str | None
+) -> Values:
+    """Return an entry as `[n_runs, len(grid)]`, given the runs' series on that grid."""
+    operands = {}
+    for name in course.formula.operands:
+        if name in course.series:
+            operands[name] = series[name]
+        elif name == (clock or STEP):
+            operands[name] = grid
+        else:
+            settings = (setting_of(run, name) for run in batch.records)
+            numbers = [v if isinstance(v, int | float) else np.nan for v in settings]
+            operands[name] = np.array(numbers, dtype=float)[:, np.newaxis]
+    return drawable(evaluated(course.formula, operands, (len(batch.records), len(grid))))
 
 
 class _Reader:
@@ -226,18 +263,8 @@ class _Reader:
         yield from ((label, empty(label)) for label in unread)
 
     def _values(self, course: Course, batch: Batch) -> Values:
-        operands = {}
-        for name in course.formula.operands:
-            if name in course.series:
-                operands[name] = self._runs.values(batch, name, course.grid)
-            elif name == (self._runs.clock or STEP):
-                operands[name] = course.grid
-            else:
-                settings = (setting_of(run, name) for run in batch.records)
-                numbers = [v if isinstance(v, int | float) else np.nan for v in settings]
-                operands[name] = np.array(numbers, dtype=float)[:, np.newaxis]
-        shape = len(batch.records), len(course.grid)
-        return drawable(evaluated(course.formula, operands, shape))
+        series = {name: self._runs.values(batch, name, course.grid) for name in course.series}
+        return formula_values(course, batch, course.grid, series, self._runs.clock)
 
     def _add_draws(
         self, point: _PointRuns, batch: Batch, values: Values, waiting: dict[Seed, list[Values]]

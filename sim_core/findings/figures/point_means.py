@@ -1,6 +1,7 @@
-"""The mean of an entry at each cell, or its ratio to the control's mean.
+"""The estimate of an entry at each cell, or its ratio to the control's estimate.
 
-The means and their intervals are those of the answer (`analysis/intervals.py`). Nothing is averaged here.
+Means and their intervals are those of the answer (`analysis/intervals.py`), and `analysis/estimates.py`
+computes the other estimators and error bars. Nothing is averaged here.
 """
 
 from __future__ import annotations
@@ -13,16 +14,18 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.estimates import relative
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.intervals import Interval, Samples
 from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, Axis, drawable, number_axis
+from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, Axis, drawable
 from quorumlab.sim_core.findings.figures.marks import UNBOUNDED, ZERO_CONTROL, Subject, settings_of
 from quorumlab.sim_core.findings.figures.table import Entry
 from quorumlab.sim_core.findings.figures.values import evaluated, formula_of, values_of
+from quorumlab.sim_core.findings.figures.wording import values_axis
 from quorumlab.sim_core.runs.run_row import State
 
 
@@ -45,9 +48,18 @@ def cell_means(subject: Subject, entry: Entry) -> CellMeans:
     fields = {"value": "mean", "low": "ci_low", "high": "ci_high", "runs": "n"}
     numbers = {name: _column(means, labels, field) for name, field in fields.items()}
     numbers["missing"] = np.array([n_missing[label] for label in labels], dtype=float)
+    estimate = subject.estimate
+    if estimate.needs_runs:
+        numbers |= estimates_at(subject, entry, labels)
+    if estimate.errorbar == "none":
+        numbers |= dict.fromkeys(("low", "high"), np.full(len(labels), np.nan))
     if subject.controls is None:
         return CellMeans(numbers, [])
     controls = subject.controls.labels
+    if estimate.needs_runs or estimate.errorbar == "none":
+        divisors = estimates_at(subject, entry, controls)["value"]
+        numbers |= relative(numbers, divisors, estimate)
+        return CellMeans(numbers, [ZERO_CONTROL] if (divisors == 0).any() else [])
     own, of_controls = (
         Samples(*(_column(means, each, field) for field in ("n", "mean", "sd")))
         for each in (labels, controls)
@@ -64,17 +76,29 @@ def cell_means(subject: Subject, entry: Entry) -> CellMeans:
     return CellMeans(numbers, [note for note, holds in notes.items() if holds.any()])
 
 
-def single_runs(subject: Subject, entry: Entry) -> pd.DataFrame:
-    """Return `label` and `value` of the runs of a figure's points that have a value, one for each draw."""
-    labels = set(subject.labels)
-    runs = per_draw([run for run in subject.source.runs if run.label in labels])
+def estimates_at(subject: Subject, entry: Entry, labels: Sequence[str]) -> dict[str, Values]:
+    """Return `value`, `low` and `high` of some points, by the figure's estimator and error bar."""
+    runs = single_runs(subject, entry, labels)
+    ranks = runs.groupby("label").cumcount()
+    by_point = runs.assign(rank=ranks).pivot(index="rank", columns="label", values="value")
+    return subject.estimate.of(by_point.reindex(columns=list(labels)).to_numpy(float))
+
+
+def single_runs(subject: Subject, entry: Entry, labels: Sequence[str] = ()) -> pd.DataFrame:
+    """Return `label` and `value` of the runs that have a value, one for each draw.
+
+    By default, these are the runs of the figure's points.
+    """
+    wanted = set(labels or subject.labels)
+    runs = per_draw([run for run in subject.source.runs if run.label in wanted])
     return values_of([run for run in runs if run.state == State.FINISHED], entry.name).dropna()
 
 
 def axis_of(subject: Subject, values: Values, runs: pd.DataFrame, *, is_log: bool) -> Axis:
     """Return the axis of some values. Intervals are cut at 0 only if no single run is negative."""
-    axis = number_axis(subject.axis_name, values, is_log=is_log, is_share=subject.is_share)
-    return replace(axis, least=-np.inf) if axis.least == 0 and (runs["value"] < 0).any() else axis
+    axis = values_axis(subject, values, is_log=is_log)
+    is_signed = (runs["value"] < 0).any() and subject.estimate.estimator not in ("sd", "rms")
+    return replace(axis, least=-np.inf) if axis.least == 0 and is_signed else axis
 
 
 def _has_value(run: RunRecord, metric: str) -> bool:

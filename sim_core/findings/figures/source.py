@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.comparison.factors import PointResult, points_of
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.factor_names import names_of
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
 from quorumlab.sim_core.analysis.records import (
@@ -20,6 +21,7 @@ from quorumlab.sim_core.analysis.records import (
 )
 from quorumlab.sim_core.analysis.series import stored_series
 from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.findings.words import Words
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.run_row import State
 
@@ -41,6 +43,12 @@ class Source:
     """Whether time courses show the median and the spread of the runs, as `output.bands` asks."""
     known_means: Mapping[str, Mapping[str, Interval]] = field(default_factory=dict)
     """The means that the answer has computed already, by label and metric."""
+    titles: Mapping[str, str] = field(default_factory=dict)
+    """The titles of one figure, which come before those of the study."""
+
+    def with_titles(self, titles: Mapping[str, str]) -> Source:
+        """Return the source for a figure that has titles of its own."""
+        return replace(self, titles=titles) if titles else self
 
     @cached_property
     def finished(self) -> list[RunRecord]:
@@ -61,6 +69,11 @@ class Source:
     def settings(self) -> dict[str, dict[str, object]]:
         """The settings of each point."""
         return settings_by_label(self.runs)
+
+    @cached_property
+    def words(self) -> Words:
+        """The study's words for its factors and results."""
+        return Words(self.meanings, names_of(self.runs)).with_titles(self.titles)
 
     @cached_property
     def points(self) -> list[PointResult]:

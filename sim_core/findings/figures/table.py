@@ -15,10 +15,11 @@ from quorumlab.sim_core.findings.figures.arrangement import Arrangement
 from quorumlab.sim_core.findings.figures.axes import Axis
 
 Kind = Literal[
-    "curves", "map", "scatter", "bars", "boxes", "ecdf", "pairs", "courses", "areas"
+    "curves", "map", "scatter", "columns", "bars", "phases", "boxes", "ecdf", "pairs", "courses", "areas"
 ]  # fmt: skip
-"""What the marks are. `curves`, `map`, `scatter` and `bars` have means over a factor, `boxes` and `ecdf`
-single runs, and `pairs` two means of each point. `courses` and `areas` are over time."""
+"""What the marks are. `curves`, `map`, `scatter` and `columns` have estimates over a factor, and `bars`
+stacked shares. `phases` has the most frequent value of a category, `boxes` and `ecdf` the distribution of
+runs, and `pairs` two estimates of each point. `courses` and `areas` are over time."""
 NUMBERS = ("value", "low", "high", "runs")
 INTERNAL = ("cell", "entry", "is_neutral", "is_pooled", "place", "missing")
 FEWEST_STEPS = 20
@@ -30,11 +31,17 @@ class Entry(NamedTuple):
     name: str
     """A metric, a series or a formula."""
     words: str
-    """Its name in the legend and in the column `outcome`."""
+    """Its name in the column `outcome`."""
     is_theory: bool = False
     """Whether it is a formula of the settings alone, which has no interval."""
     is_rest: bool = False
     """Whether it is the share of the runs that have none of a category's values."""
+    title: str | None = None
+
+    @property
+    def label(self) -> str:
+        """Its words in the legend."""
+        return self.words if self.title is None else self.title
 
 
 @dataclass(frozen=True)
@@ -70,12 +77,18 @@ class FigureTable:
     """Whether the runs form two groups, so that the single runs say more than their mean."""
     clock: str | None = None
     """The series on the horizontal axis, if it is a model's own clock. Values then last until the next."""
+    run_rows: pd.DataFrame | None = None
+    """With `kind: runs`, rows like `rows` for the single runs, with their `replicate`."""
+    quantities: str = ""
+    """What the entries are, for the caption, if the axis does not say it."""
+    title_of_entries: str = ""
+    """The words above the legend of the entries."""
 
     @property
     def factors(self) -> list[int]:
         """The factors that tell the rows apart."""
         shown = self.arrangement.shown
-        if self.kind not in ("scatter", "pairs"):
+        if self.kind not in ("scatter", "pairs") and self.run_rows is None:
             return shown
         return [*shown, *(k for k in range(len(self.arrangement.layout.factors)) if k not in shown)]
 
@@ -85,10 +98,18 @@ class FigureTable:
         A factor with the name of another column is called `parameters.NAME`.
         """
         rows = self.rows
+        if self.run_rows is not None:
+            parts = [own for own in (rows, self.run_rows) if len(own)] or [self.run_rows]
+            order = dict.fromkeys(
+                name for name in (*rows, "replicate") if any(name in p for p in parts)
+            )
+            rows = pd.concat(parts, ignore_index=True)[list(order)].astype({"replicate": "Int64"})
         columns: dict[str, Any] = {}
         if "step" in rows and self.clock is None:
             columns["step"] = rows["step"]
         columns["outcome"] = np.array([each.words for each in self.entries], object)[rows["entry"]]
+        if self.kind == "phases":
+            columns["outcome"][rows["value"].isna()] = None
         columns |= {name: rows[name] for name in rows.columns if name not in (*INTERNAL, "step")}
         if "step" in columns and not np.array_equal(rows["step"], rows["place"]):
             columns["time"] = rows["place"]
@@ -98,6 +119,8 @@ class FigureTable:
             values = np.array(factor.values, dtype=object)[rows["cell"]]
             if axis in self.arrangement.colors:
                 values[rows["is_neutral"]] = None
+            if axis not in self.arrangement.shown:
+                values[rows["is_pooled"] | rows["is_neutral"]] = None
             is_taken = factor.name in (*columns, self.clock)
             first[f"parameters.{factor.name}" if is_taken else factor.name] = values
         if self.clock is not None:
@@ -106,21 +129,31 @@ class FigureTable:
 
     def thinned(self, most_steps: int, most_rows: int) -> FigureTable:
         """Return time courses with fewer steps, for a picture that cannot show all. See `extreme_steps`."""
-        rows = self.rows
         keys = ["cell"] if self.kind == "areas" else ["cell", "entry"]
-        groups = rows.groupby(keys, sort=False).indices
         n_stacked = len(self.entries) if self.kind == "areas" else 1
-        most = steps_per_curve(len(groups) * n_stacked, most_steps, most_rows)
-        values = rows["value"].to_numpy()
-        kept = []
-        for own in groups.values():
-            stacked = np.reshape(own, (n_stacked, -1))
-            kept.append(stacked[:, extreme_steps(values[stacked], most)].ravel())
-        places = np.sort(np.concatenate(kept))
-        if len(places) == len(rows):
+        rows = _thinned(self.rows, keys, n_stacked, most_steps, most_rows)
+        runs = self.run_rows
+        if runs is not None:
+            runs = _thinned(runs, [*keys, "replicate"], 1, most_steps, most_rows)
+        if rows is self.rows and runs is self.run_rows:
             return self
         notes = self.notes if THINNED in self.notes else (*self.notes, THINNED)
-        return replace(self, rows=rows.iloc[places], notes=notes)
+        return replace(self, rows=rows, run_rows=runs, notes=notes)
+
+
+def _thinned(
+    rows: pd.DataFrame, keys: list[str], n_stacked: int, most_steps: int, most_rows: int
+) -> pd.DataFrame:
+    groups = rows.groupby(keys, sort=False).indices
+    most = steps_per_curve(len(groups) * n_stacked, most_steps, most_rows)
+    values = rows["value"].to_numpy()
+    kept = []
+    for own in groups.values():
+        stacked = np.reshape(own, (n_stacked, -1))
+        kept.append(stacked[:, extreme_steps(values[stacked], most)].ravel())
+    if sum(map(len, kept)) == len(rows):
+        return rows
+    return rows.iloc[np.sort(np.concatenate(kept))]
 
 
 THINNED = "long curves have only the lowest and the highest value of each short span"

@@ -8,13 +8,15 @@ from dataclasses import replace
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
 from quorumlab.sim_core.analysis.curves import series_behind
+from quorumlab.sim_core.analysis.estimates import Estimate
 from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures import distributions, values
+from quorumlab.sim_core.findings.figures.each_run import with_dots
 from quorumlab.sim_core.findings.figures.marks import Subject
-from quorumlab.sim_core.findings.figures.over_factors import over_factors, stacked_bars
+from quorumlab.sim_core.findings.figures.over_factors import over_factors, phases, stacked_bars
 from quorumlab.sim_core.findings.figures.over_outcome import over_outcome
 from quorumlab.sim_core.findings.figures.over_steps import (
     TimeCourses,
@@ -23,9 +25,11 @@ from quorumlab.sim_core.findings.figures.over_steps import (
     series_names,
 )
 from quorumlab.sim_core.findings.figures.placing import placed
-from quorumlab.sim_core.findings.figures.roles import POINT, is_factor, panels_of
+from quorumlab.sim_core.findings.figures.roles import POINT, is_factor, panels_of, with_full_names
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
+from quorumlab.sim_core.findings.figures.wording import titled_arrangement, with_words
+from quorumlab.sim_core.findings.words import ROLES
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.slices import factor_names, selected
 from quorumlab.sim_core.text.messages import expect_known
@@ -39,7 +43,29 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
     """
     if not source.finished or not (figure.y or source.outcomes or figure.x == STEP):
         raise UserError("no run has a result to draw")
-    panels = panels_of(figure, source.settings)
+    source = source.with_titles({k: v for k, v in figure.titles.items() if k not in ROLES})
+    if figure.x is not None and not is_factor(figure.x, source.settings):
+        figure = with_full_names(
+            figure, source.settings, {*metric_names(source.runs), *source.series}
+        )
+    panels = panels_of(_with_defaults_of_kind(figure), source.settings)
+    pairs = zip(_tables(panels, source), panels, strict=True)
+    return [with_words(table, panel, source) for table, panel in pairs]
+
+
+def _with_defaults_of_kind(figure: Figure) -> Figure:
+    """Return a figure with the estimate that its kind implies. Bars get no dots, and runs no bands."""
+    if figure.kind == "bar" and figure.errorbar is None:
+        return figure.model_copy(update={"errorbar": "ci"})
+    if figure.kind == "runs" and figure.estimator is not None and figure.errorbar is None:
+        return figure.model_copy(update={"errorbar": "none"})
+    if figure.kind == "runs" and figure.estimator is None and figure.errorbar == "none":
+        return figure.model_copy(update={"errorbar": None})
+    return figure
+
+
+def _tables(panels: Sequence[Figure], source: Source) -> list[FigureTable]:
+    figure = panels[0]
     tables = _over_time(panels, source)
     if tables is None or isinstance(tables, str):
         found = (_of_final_values(panel, source) for panel in panels)
@@ -58,17 +84,27 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     entries = _entries(figure, source) or [Entry(name, name) for name in source.outcomes[:1]]
     category = values.category_of(entries, source.finished)
     is_category = len(figure.y) == 1 and figure.y[0] == category
-    if is_category and not (figure.kind or figure.color or figure.relative_to or figure.log):
+    estimate = Estimate(figure.estimator, figure.errorbar)
+    is_bare = not (figure.color or figure.relative_to or figure.log or estimate.is_asked)
+    if is_category and is_bare and figure.kind is None:
         figure = figure.model_copy(update={"kind": "shares"})
-    _expect_suitable(figure, entries, is_of_category=category is not None)
+    has_phases = is_category and figure.kind == "heatmap"
+    if has_phases and (figure.relative_to or figure.log or figure.estimator):
+        raise UserError(
+            f"a heat map of the category {category} shows its most frequent value, so it has no "
+            f"estimator, relative_to or log. To map the share of one value, use y: {entries[0].name}"
+        )
+    if not has_phases:
+        _expect_suitable(figure, entries, is_of_category=category is not None)
     figure = _with_default_axes(figure, source, entries[0].name)
     is_over_factor = figure.x is not None and is_factor(figure.x, source.settings)
     across = [] if is_over_factor or figure.x is None else [figure.x]
-    if across and figure.kind not in (None, "line"):
+    if across and figure.kind not in (None, "line", "runs"):
         expect_known("factor", across, factor_names(source.settings))
     arrangement, controls = placed(
         figure, source.points, source.settings, x_is_factor=is_over_factor
     )
+    arrangement = titled_arrangement(arrangement, figure, source.words)
     entries = [e._replace(is_theory=values.is_theory(e.name, source.finished)) for e in entries]
     results = [entry.name for entry in entries if not entry.is_theory]
     if not results:
@@ -84,7 +120,7 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if not any(r.metrics.get(n) is not None for r in runs if r.label in labels for n in results):
         raise UserError(f"no run of these points has a value of {title}")
     notes = tuple(values.what_it_is(name, runs, source.series) for name in (*across, *results))
-    is_whole = figure.kind == "shares" and category is not None
+    is_whole = has_phases or (figure.kind == "shares" and category is not None)
     if category is not None and is_whole:
         runs, entries = values.with_rest(runs, entries, category, labels)
     is_plain = len(entries) == 1 and not (figure.relative_to or is_category)
@@ -92,13 +128,20 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
         source if runs is source.runs else replace(source, runs=runs),
         arrangement,
         tuple(entries),
-        "" if is_plain else _title(title, figure),
+        "" if is_plain else _title(figure.y or names, figure, source),
         controls,
         figure.log,
         notes,
+        estimate,
     )
     if across:
-        return over_outcome(subject, Entry(across[0], across[0]))
+        table = over_outcome(subject, Entry(across[0], across[0]))
+        return with_dots(table, subject, across[0]) if figure.kind == "runs" else table
+    if figure.kind == "runs":
+        plain = replace(subject, estimate=estimate if estimate.is_asked else Estimate("mean"))
+        return with_dots(over_factors(plain, "curves"), subject)
+    if figure.kind == "bar":
+        return over_factors(subject, "columns")
     if figure.kind == "box":
         return distributions.boxes(subject)
     if figure.kind == "ecdf":
@@ -106,12 +149,13 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if figure.kind == "shares":
         return stacked_bars(subject, is_whole=is_whole)
     if figure.kind == "heatmap":
-        return over_factors(subject, "map")
+        return phases(subject) if has_phases else over_factors(subject, "map")
     return over_factors(subject, "curves" if arrangement.layout.is_grid else "scatter")
 
 
-def _title(names: str, figure: Figure) -> str:
-    return f"{names}, relative to the control" if figure.relative_to else names
+def _title(names: Sequence[str], figure: Figure, source: Source) -> str:
+    words = some([source.words.title_of_result(name, with_unit=False) or name for name in names])
+    return f"{words}, relative to the control" if figure.relative_to else words
 
 
 def _entries(figure: Figure, source: Source) -> list[Entry]:
@@ -191,16 +235,20 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
     if not all(of_panels):
         return [None] * len(panels)
     arrangement, controls = placed(figure, source.points, source.settings, x_is_factor=False)
+    arrangement = titled_arrangement(arrangement, figure, source.words)
+    estimate = Estimate(figure.estimator, figure.errorbar)
     subjects = []
     for panel, own in zip(panels, of_panels, strict=True):
         _expect_suitable(panel, own, is_of_category=False)
         entries = entries_over_time(own, series, source, clock)
         is_plain = len(entries) == 1 and controls is None
-        title = "" if is_plain else _title(some(list(panel.y) or [entries[0].name]), panel)
-        subjects.append(Subject(source, arrangement, entries, title, controls, figure.log))
+        title = "" if is_plain else _title(panel.y or [entries[0].name], panel, source)
+        subjects.append(
+            Subject(source, arrangement, entries, title, controls, figure.log, (), estimate)
+        )
     every = tuple(dict.fromkeys(entry for subject in subjects for entry in subject.entries))
     whole = replace(subjects[0], entries=every)
-    courses = TimeCourses(whole, series, clock, is_stacked=figure.kind == "shares")
+    courses = TimeCourses(whole, series, clock, kind=figure.kind)
     if clock is not None and not courses.has_series:
         return None
     if courses.does_clock_fall:
@@ -224,7 +272,7 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
 def _may_be_clock(figure: Figure, source: Source) -> bool:
     assert figure.x is not None
     return (
-        figure.kind in (None, "line", "shares")
+        figure.kind in (None, "line", "shares", "runs")
         and not is_factor(figure.x, source.settings)
         and is_named_like_a_time(figure.x, source)
     )

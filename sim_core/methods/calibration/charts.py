@@ -13,7 +13,8 @@ import pandas as pd
 
 from quorumlab.sim_core.config.factors import Factor, values_at
 from quorumlab.sim_core.findings.charts.sections import Section
-from quorumlab.sim_core.findings.charts.theme import BLUE, GREY, INK
+from quorumlab.sim_core.findings.charts.theme import GREY, INK
+from quorumlab.sim_core.findings.colours import BLUE
 from quorumlab.sim_core.methods.calibration.findings import Calibration, Estimate, short
 
 MAX_SERIES = 6

@@ -7,12 +7,8 @@ from typing import Any
 import altair as alt
 import pandas as pd
 
-from quorumlab.sim_core.findings.charts.theme import (
-    BLUE,
-    GREEN,
-    GREY,
-    ORANGE,
-)
+from quorumlab.sim_core.findings.charts.theme import GREY
+from quorumlab.sim_core.findings.colours import BLUE, GREEN, ORANGE
 from quorumlab.sim_core.findings.figures.axes import metric_label
 from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.methods.search.trials import best_so_far

@@ -9,7 +9,8 @@ import pandas as pd
 
 from quorumlab.sim_core.findings.charts.gallery import MAX_METRICS
 from quorumlab.sim_core.findings.charts.sections import Section
-from quorumlab.sim_core.findings.charts.theme import BLUE, INK, SKY
+from quorumlab.sim_core.findings.charts.theme import INK
+from quorumlab.sim_core.findings.colours import BLUE, SKY
 from quorumlab.sim_core.findings.figures.axes import metric_label
 from quorumlab.sim_core.methods.sensitivity.indices import Estimate
 from quorumlab.sim_core.methods.sensitivity.stored import (

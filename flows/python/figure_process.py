@@ -1,0 +1,146 @@
+"""The child process that calls a study's figure functions. See `tasks/report/figure_functions.py`.
+
+It loads the results as a user would, and sends back each figure as soon as it is drawn. For the same picture
+each time, every function starts with the same settings, data frames and random numbers. Without a seed,
+the jitter and the bootstrap of seaborn would differ between the author's figure and the reviewer's.
+"""
+
+from __future__ import annotations
+
+import inspect
+import itertools
+import os
+import random
+import sys
+import traceback
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+import matplotlib as mpl
+import numpy as np
+from matplotlib.figure import Figure
+
+from quorumlab.flows.python.figure_calls import called
+from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.results import Results
+from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.findings.charts.source_data import csv_of, csv_of_frames
+from quorumlab.sim_core.findings.figures.captions import caption_of
+from quorumlab.sim_core.findings.plotting.files import contents_of, noting_warnings
+from quorumlab.sim_core.findings.plotting.read_marks import own_marks, tables_in
+from quorumlab.sim_core.findings.plotting.style import paper_style
+from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
+from quorumlab.tasks.child_process import from_parent
+from quorumlab.tasks.report.figure_functions import Drawn, Request
+
+SLOW_LIBRARIES = ("seaborn", "altair")
+MAX_FRAMES = 8
+PACKAGE = Path(__file__).parents[2]
+
+
+def main() -> None:
+    """Import the libraries, wait for a request, and draw its figures."""
+    driver, libraries = from_parent()
+    mpl.use("agg")  # `plt.show()` must open no window
+    for name in ("matplotlib.pyplot", "matplotlib.backends.backend_pdf", *libraries):
+        import_module(name)
+    with paper_style(Path(os.devnull)):  # the first picture loads fonts and parsers
+        figure = Figure()
+        figure.add_subplot(title="$a$")
+        contents_of(figure, "")
+    sys.dont_write_bytecode = True  # nothing is added to the project, and no quick edit is missed
+    with suppress(EOFError, ConnectionError):  # the driver has exited
+        request: Request = driver.recv()
+        os.chdir(request.project)
+        results = load(request.experiment, workspace=request.workspace)
+        opened = _watch_files()
+        for name, function in request.functions.items():
+            drawn = _drawn(function, results, request, f"{name}: {request.origin}")
+            slow = [library for library in SLOW_LIBRARIES if library in sys.modules]
+            driver.send(drawn._replace(inputs=_inputs(opened, request), libraries=slow))
+
+
+def _drawn(function: str, results: Results, request: Request, title: str) -> Drawn:
+    frames = {name: getattr(results, name).copy() for name in ("runs", "steps", "points")}
+    notes: list[str] = []
+    _seed_everything()
+    try:
+        with noting_warnings(notes), paper_style(request.project):
+            picture, caption = called(function, request.project, replace(results, **frames))
+            drawn = _of_picture(picture, title)
+    except (Exception, SystemExit) as error:  # noqa: BLE001 - the driver shows it as a warning
+        return Drawn(warnings=[_with_traceback(error, request.project)])
+    return drawn._replace(caption=" ".join(caption.split()) or drawn.caption, warnings=notes)
+
+
+def _of_picture(picture: Any, title: str) -> Drawn:
+    if not isinstance(picture, Figure):
+        from quorumlab.sim_core.findings.charts.theme import render_chart  # slow
+
+        rendered = render_chart("", picture)
+        contents = {suffix: rendered.content(suffix, title) for suffix in (".svg", ".png", ".pdf")}
+        return Drawn(contents | {".csv": csv_of(picture)})
+    tables = tables_in(picture)
+    csv = csv_of_frames([table.to_frame() for table in tables], own_marks(picture))
+    caption = caption_of(tables) if tables else ""
+    return Drawn({**contents_of(picture, title), ".csv": csv}, caption)
+
+
+def _seed_everything() -> None:
+    random.seed(0)
+    np.random.seed(0)  # noqa: NPY002, TID251 - the function's own generator
+    unseeded: Callable[..., Any] = inspect.unwrap(np.random.default_rng)
+    seeds = itertools.count()
+
+    def default_rng(seed: Any = None) -> Any:
+        return unseeded(next(seeds) if seed is None else seed)
+
+    default_rng.__wrapped__ = unseeded  # type: ignore[attr-defined]
+    np.random.default_rng = default_rng
+
+
+def _watch_files() -> set[str]:
+    """Return a set that collects the files which this process opens for reading from now on."""
+    opened: set[str] = set()
+
+    def note(event: str, arguments: Sequence[Any]) -> None:
+        if event == "open" and isinstance(arguments[0], str | os.PathLike):
+            is_written = arguments[2] & (os.O_WRONLY | os.O_RDWR)
+            if not is_written:
+                opened.add(os.path.abspath(arguments[0]))  # noqa: PTH100 - a link keeps its name
+
+    sys.addaudithook(note)
+    return opened
+
+
+def _inputs(opened: set[str], request: Request) -> list[str]:
+    modules = (getattr(each, "__dict__", {}).get("__file__") for each in list(sys.modules.values()))
+    files = {Path(file) for file in (*opened, *filter(None, modules)) if is_own_file(str(file))}
+    return sorted(
+        file.relative_to(request.project).as_posix()
+        for file in files
+        if file.is_relative_to(request.project)
+        and not (file.is_relative_to(request.workspace) or file.is_relative_to(PACKAGE))
+        and file.suffix != ".pyc"
+        and file.is_file()
+    )
+
+
+def _with_traceback(error: BaseException, project: Path) -> str:
+    """Return an error with the lines of the user's own files that have led to it."""
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if is_own_file(f.filename)]
+    frames = [frame for frame in frames if not Path(frame.filename).is_relative_to(PACKAGE)]
+    lines = [
+        f"  {os.path.relpath(frame.filename, project)}:{frame.lineno} in {frame.name}: {frame.line}"
+        for frame in frames[-MAX_FRAMES:]
+    ]
+    is_ours = isinstance(error, QuorumlabError)
+    return "\n".join([str(error) if is_ours else f"{type(error).__name__}: {error}", *lines])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,31 @@
+"""The colours of charts, whichever library draws them."""
+
+from __future__ import annotations
+
+import colorsys
+
+PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
+"""Colours that colour-blind readers can tell apart (Okabe and Ito 2008), without the yellow."""
+BLUE, VERMILLION, GREEN, PURPLE, ORANGE, SKY, BLACK = PALETTE
+TABLEAU = (
+    "#4c78a8", "#f58518", "#54a24b", "#e45756", "#b279a2", "#9d755d", "#439894", "#b79a20", "#d67195", "#79706e",
+    "#9ecae9", "#ffbf79", "#88d27a", "#ff9d98", "#d6a5c9", "#d8b5a5", "#83bcb6", "#f2cf5b", "#fcbfd2", "#bab0ac",
+)  # fmt: skip
+"""Vega's scheme `tableau20`, with its strong colours first."""
+IN_PRINT = ("#0072b2", "#e69f00", "#882255", "#009e73", "#88ccee", "#221a55", "#d55e00")
+"""The colours of figures for a paper. Neighbours also differ much in their lightness, for a grey print."""
+REST = ("#d4d7db", "#8c9196", "#55595e")
+"""The greys of what is none of a category's values, such as the runs without one."""
+GOLDEN_ANGLE = 0.381966
+"""As a share of the circle. Hues at this distance never repeat."""
+
+
+def palette(n: int) -> list[str]:
+    """Return `n` different colours. Vega would repeat a shorter list, so that two values look alike."""
+    if n <= len(PALETTE):
+        return list(PALETTE[:n])
+    hues = (
+        colorsys.hls_to_rgb(k * GOLDEN_ANGLE % 1, (0.3, 0.45, 0.6)[k % 3], 0.8)
+        for k in range(n - len(TABLEAU))
+    )
+    return [*TABLEAU[:n], *(f"#{bytes(round(255 * c) for c in hue).hex()}" for hue in hues)]

@@ -1,0 +1,78 @@
+"""The caption of a figure. It holds what a picture for a paper leaves out: its heading and its notes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from quorumlab.sim_core.findings.figures.table import FigureTable
+
+
+def caption_of(tables: Sequence[FigureTable]) -> str:
+    """Return the caption of a figure, given the table of each of its outcomes.
+
+    An example is "Mean wait (min) against Arrival rate, for each Servers. Mean with 95 % interval; runs
+    per point: 10."
+    """
+    sentences = [_what(tables)]
+    notes = [[*table.notes, *_on_scales(table)] for table in tables]
+    shared = [note for note in notes[0] if all(note in own for own in notes)]
+    sentences += shared
+    for table, own in zip(tables, notes, strict=True):
+        rest = [note for note in own if note not in shared]
+        if rest:
+            sentences.append(f"for {_quantities(table)}: {'; '.join(rest)}")
+    return " ".join(f"{_capitalised(sentence).rstrip('.')}." for sentence in sentences)
+
+
+def _what(tables: Sequence[FigureTable]) -> str:
+    first = tables[0]
+    found = first.arrangement
+    factors = found.layout.factors
+    words = _joined(map(_quantities, tables))
+    across = [] if found.x is None else [factors[found.x].heading]
+    if not across and first.x_axis is not None and first.kind != "ecdf":
+        across = [first.x_axis.full_name]
+    groups = [] if found.color is None else [found.color.heading]
+    if first.kind in ("map", "phases"):
+        across += groups
+        groups = []
+    if any(across):
+        words += f" against {_joined(across)}"
+    if any(groups):
+        words += f", by {_joined(groups)}"
+    panels = _joined(factors[axis].heading for axis in found.panels)
+    return f"{words}, in panels by {panels}" if panels else words
+
+
+def _quantities(table: FigureTable) -> str:
+    axis = table.x_axis if table.kind == "ecdf" else table.y_axis
+    assert axis is not None
+    return table.quantities or axis.full_name
+
+
+def _on_scales(table: FigureTable) -> list[str]:
+    axes = {"colour scale": table.y_axis}
+    if table.kind not in ("map", "phases"):
+        axes = {"vertical axis": table.y_axis}
+        if table.x_axis is not None and table.kind != "columns":
+            axes = {"horizontal axis": table.x_axis, **axes}
+    clauses = [
+        f"the {name} is logarithmic" + (", but linear near 0" if axis.scale == "symlog" else "")
+        for name, axis in axes.items()
+        if axis.scale != "linear"
+    ]
+    are_both = [axis.scale for axis in axes.values()] == ["log", "log"]
+    return ["both axes are logarithmic"] if are_both else clauses
+
+
+def _joined(words: Iterable[str]) -> str:
+    *others, last = [*dict.fromkeys(filter(None, words))] or [""]
+    return f"{', '.join(others)} and {last}" if others else last
+
+
+def _capitalised(sentence: str) -> str:
+    """Return a sentence with a capital, unless it begins with a symbol such as `p` or `pH`, or a definition."""
+    first, _, rest = sentence.partition(" ")
+    is_word = first.rstrip(",:;").isalpha() and first.isascii() and first.islower()
+    is_symbol = (len(first) == 1 and first != "a") or rest.startswith("= ")
+    return sentence[0].upper() + sentence[1:] if is_word and not is_symbol else sentence

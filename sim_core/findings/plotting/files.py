@@ -1,0 +1,60 @@
+"""Turn a Matplotlib figure into the content of files, which are the same each time."""
+
+from __future__ import annotations
+
+import io
+import re
+import warnings
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from matplotlib.figure import Figure
+from matplotlib.layout_engine import ConstrainedLayoutEngine
+
+from quorumlab.sim_core.text.escaping import printable
+
+SUFFIXES = (".svg", ".png", ".pdf")
+WITHOUT_DATE = {".svg": {"Date": None}, ".png": {}, ".pdf": {"CreationDate": None}}
+LACKING_GLYPH = re.compile(r"Glyph (\d+) .*missing from")
+
+
+def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) -> dict[str, bytes]:
+    """Return a figure's files by their suffix. Call this in the figure's `paper_style`.
+
+    `title` goes into the metadata. A figure without a layout of its own is cut to its content, or the
+    titles of its axes could fall off a small page.
+    """
+    has_layout = isinstance(figure.get_layout_engine(), ConstrainedLayoutEngine)
+    options: dict[str, Any] = {} if has_layout else {"bbox_inches": "tight", "pad_inches": 0.03}
+    if has_layout:  # once for all formats, which is faster, and gives all the same picture
+        figure.draw_without_rendering()
+        figure.set_layout_engine("none")
+    contents = {}
+    for suffix in suffixes:
+        file = io.BytesIO()
+        metadata = {"Title": printable(title), **WITHOUT_DATE[suffix]}
+        figure.savefig(file, format=suffix[1:], metadata=metadata, **options)
+        contents[suffix] = file.getvalue()
+    return contents
+
+
+@contextmanager
+def noting_warnings(notes: list[str]) -> Iterator[None]:
+    """Turn the warnings of a block that concern its picture into sentences, each once."""
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("ignore")
+        warnings.simplefilter("always", UserWarning)
+        yield
+    lacking: dict[str, None] = {}
+    for message in dict.fromkeys(str(warning.message) for warning in caught):
+        found = LACKING_GLYPH.match(message)
+        if found:
+            lacking[chr(int(found[1]))] = None
+        elif "is non-interactive, and thus cannot be shown" not in message:  # `plt.show()`
+            notes.append(" ".join(message.split()))
+    if lacking:
+        notes.append(
+            f"the font lacks the characters {''.join(lacking)}. Name a font that has them in the "
+            "file matplotlibrc, as in `font.family: Noto Sans CJK JP`"
+        )

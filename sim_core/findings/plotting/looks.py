@@ -1,0 +1,198 @@
+"""Give each curve of a table its colour, dashes and marker, and list the entries of the legend.
+
+Curves must differ in a grey print too. So whatever colours a curve also gives it a marker, and dashes if
+its values have no order. Numbers get shades from dark to light. If a figure has both a colour and several
+entries of `y`, the colour keeps the markers, and the entries take the dashes. Where there are no lines to
+dash, the entries take the markers, or the hatches of bars.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, NamedTuple
+
+import matplotlib as mpl
+import numpy as np
+import pandas as pd
+from matplotlib.cm import ScalarMappable
+from matplotlib.colors import ListedColormap
+
+from quorumlab.sim_core.findings.colours import REST, palette
+from quorumlab.sim_core.findings.figures.axes import factor_axis, has_axis
+from quorumlab.sim_core.findings.figures.table import FigureTable
+from quorumlab.sim_core.findings.figures.wording import with_heading
+from quorumlab.sim_core.findings.plotting.scales import norm_of
+from quorumlab.sim_core.findings.words import NAMES
+
+MAX_IN_LEGEND = 12
+"""A factor with more numbers gets a colour bar."""
+NEUTRAL = "#333333"
+DASHES: tuple[Any, ...] = ("-", (0, (4, 1.6)), (0, (1, 1.2)), (0, (5, 1.2, 1, 1.2)))
+MARKERS = ("o", "s", "^", "D", "v", "P", "X", "<", ">", "*", "p", "h")
+HATCHES = ("", "////", "....", "xxxx", "\\\\\\\\", "----", "||||", "++++", "oo", "**", "//", "xx")
+FILLED = ("columns", "bars", "phases", "boxes", "areas")
+ALL_COLOURS = -1
+"""In place of a colour's index, for a theory that holds for all of them."""
+
+
+class Look(NamedTuple):
+    """How the marks of one curve are drawn."""
+
+    color: Any
+    dashes: Any = "-"
+    marker: Any = "o"
+    hatch: str = ""
+    label: str = ""
+    """The curve's name in full, for a legend that the user makes."""
+
+
+@dataclass(frozen=True)
+class Looks:
+    """The looks of one table."""
+
+    table: FigureTable
+
+    @cached_property
+    def has_lines(self) -> bool:
+        """Whether lines join the marks."""
+        table = self.table
+        found = table.arrangement
+        if table.kind == "curves" and found.x is not None:
+            is_only_runs = table.run_rows is not None and not len(table.rows)
+            return found.layout.factors[found.x].is_number and not is_only_runs
+        return table.kind in ("courses", "ecdf") or ("place" in table.rows and len(table.rows) > 0)
+
+    @cached_property
+    def has_markers(self) -> bool:
+        """Whether the marks have markers. Curves over time need them only if colour alone would differ."""
+        if self.table.kind in ("courses", "ecdf"):
+            return self._has_both and not self._is_ordered and len(self.table.rows) > 0
+        return self.table.kind not in FILLED
+
+    @property
+    def _color(self) -> Any:
+        return None if self.table.kind == "phases" else self.table.arrangement.color
+
+    @property
+    def _has_both(self) -> bool:
+        return self._color is not None and len(self.table.entries) > 1
+
+    @property
+    def _is_ordered(self) -> bool:
+        return self._color is not None and self._color.is_number and len(self._color.levels) > 2
+
+    @cached_property
+    def shades(self) -> ScalarMappable | None:
+        """The scale of the colour bar, if the colours are too many for a legend."""
+        factor = self._color
+        if factor is None or len(factor.levels) <= MAX_IN_LEGEND or not has_axis(factor):
+            return None
+        norm = norm_of(factor_axis(factor), np.array(factor.levels, dtype=float))
+        return ScalarMappable(norm, ListedColormap(_shades(256)))
+
+    @cached_property
+    def _colours(self) -> list[Any]:
+        levels = self._color.levels
+        if self.shades is not None:
+            return list(map(tuple, self.shades.to_rgba(np.array(levels, dtype=float))))
+        return _shades(len(levels)) if self._is_ordered else _distinct(len(levels))
+
+    @cached_property
+    def _colours_of_entries(self) -> list[Any]:
+        entries = self.table.entries
+        own = iter(_distinct(sum(not (e.is_theory or e.is_rest) for e in entries)))
+        greys = iter(REST)
+        return [NEUTRAL if e.is_theory else next(greys if e.is_rest else own) for e in entries]
+
+    def of(self, colour: int, entry: int) -> Look:
+        """Return the look of a curve, given the indices of its colour and its entry."""
+        factor = self._color
+        own = self.table.entries[entry]
+        if factor is None:
+            hatch = HATCHES[entry // len(_cycle()) % len(HATCHES)]
+            look = Look(self._colours_of_entries[entry], _dashes(entry), _marker(entry), hatch)
+            return self._of_theory(look, entry)._replace(label=own.label)
+        if colour == ALL_COLOURS:
+            return self._of_theory(self._of_entry(entry), entry)
+        look = self._of_colour(colour)
+        if not self._has_both:
+            return look
+        of_entry = self._of_entry(entry)
+        marker = look.marker if self.has_lines else of_entry.marker
+        both = Look(
+            look.color, of_entry.dashes, marker, of_entry.hatch, f"{look.label}, {own.label}"
+        )
+        return self._of_theory(both, entry)
+
+    def _of_theory(self, look: Look, entry: int) -> Look:
+        is_line = self.table.entries[entry].is_theory and self.has_lines
+        return look._replace(marker=None) if is_line else look
+
+    def _of_colour(self, colour: int) -> Look:
+        factor = self._color
+        level = factor.levels[colour]
+        is_joined = len(self.table.arrangement.colors) > 1
+        is_alone = self._has_both and not (is_joined or isinstance(level, str))
+        label = with_heading(factor, level) if is_alone else factor.label(level)
+        is_plain = self._is_ordered or self._has_both
+        dashes = "-" if is_plain else DASHES[colour % len(DASHES)]
+        has_marker = self.shades is None and (self.has_lines or not self._has_both)
+        marker = _marker(colour) if has_marker else "o"
+        return Look(self._colours[colour], dashes, marker, "", label)
+
+    def _of_entry(self, entry: int) -> Look:
+        marker = None if self.has_lines else _marker(entry)
+        label = self.table.entries[entry].label
+        return Look(NEUTRAL, _dashes(entry), marker, HATCHES[entry % len(HATCHES)], label)
+
+    def colour_of(self, rows: pd.DataFrame) -> np.typing.NDArray[np.intp]:
+        """Return the index of each row's colour."""
+        codes = self.table.arrangement.color_codes[rows["cell"]]
+        is_neutral = rows["is_neutral"].to_numpy(bool)
+        return np.where(is_neutral, ALL_COLOURS, 0 if self._color is None else codes)
+
+    @cached_property
+    def legend(self) -> tuple[str, list[Look]]:
+        """The title and the entries of the legend, which lists only what is drawn."""
+        table = self.table
+        rows = pd.concat(
+            [own for own in (table.rows, table.run_rows) if own is not None and len(own)]
+        )
+        rows = rows[rows["value"] > 0 if "top" in rows else rows["value"].notna()]
+        entries = sorted(set(rows["entry"]))
+        if self._color is None:
+            has_key = len(table.entries) > 1 or table.kind in ("bars", "areas", "phases")
+            looks = [self.of(0, entry) for entry in entries] if has_key else []
+            return table.title_of_entries, looks
+        colours = sorted(set(self.colour_of(rows).tolist()) - {ALL_COLOURS})
+        looks = [self._of_colour(colour) for colour in colours] if self.shades is None else []
+        if self._has_both:
+            return table.arrangement.title_of_color or "", [*looks, *map(self._of_entry, entries)]
+        has_heading = self._color.title is not None or self._color.name not in NAMES
+        return self._color.heading if has_heading else "", looks
+
+
+def _cycle() -> list[Any]:
+    return list(mpl.rcParams["axes.prop_cycle"].by_key().get("color", [NEUTRAL]))
+
+
+def _distinct(n: int) -> list[Any]:
+    """Return the colours of Matplotlib's settings, unless they are so few that they would repeat."""
+    return _cycle()[:n] if n <= len(_cycle()) else palette(max(n, 8))[:n]
+
+
+def _shades(n: int) -> list[Any]:
+    """Return shades from dark to light. The lightest could not be seen on paper, and is left out."""
+    return list(map(tuple, mpl.colormaps[mpl.rcParams["image.cmap"]](np.linspace(0.03, 0.86, n))))
+
+
+def _dashes(place: int) -> Any:
+    """Return a line style. Those after the usual ones are a dash with ever more dots."""
+    if place < len(DASHES):
+        return DASHES[place]
+    return 0, (5, 1.2, *(1, 1.2) * (place - len(DASHES) + 2))
+
+
+def _marker(place: int) -> Any:
+    return MARKERS[place % len(MARKERS)]

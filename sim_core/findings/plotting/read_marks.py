@@ -1,0 +1,131 @@
+"""Read the numbers of a figure that a user's function has drawn, so that it has source data too.
+
+The parts that came from a description keep their tables. Each other line, dot, bar or cell becomes a row,
+with the columns `panel`, `mark`, `label`, `x`, `y` and `value`. For example, `axes.axhline(3, label="limit")`
+on the second panel gives a row with the panel 2, the mark `line`, the label `limit`, no `x`, and the `y` 3.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from matplotlib.artist import Artist
+from matplotlib.axes import Axes
+from matplotlib.collections import Collection, LineCollection, PathCollection, QuadMesh
+from matplotlib.figure import Figure
+from matplotlib.image import AxesImage
+from matplotlib.lines import Line2D
+from matplotlib.patches import Patch, Rectangle
+
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.findings.figures.table import FigureTable
+from quorumlab.sim_core.findings.plotting.assembly import DESCRIBED, Described
+
+COLUMNS = ["panel", "mark", "label", "x", "y", "value"]
+Marks = tuple[str, Any, Any]
+"""The kind of some marks, their places as `[n, 2]`, and their values or None."""
+
+
+def tables_in(figure: Figure) -> list[FigureTable]:
+    """Return the tables of the descriptions that a figure shows."""
+    every = (each.table for axes in figure.axes for each in _described(axes))
+    return list({id(table): table for table in every}.values())
+
+
+def _described(axes: Axes) -> list[Described]:
+    """Return the descriptions on some axes, unless their marks have been removed since."""
+    present = set(axes.get_children())
+    found: list[Described] = getattr(axes, DESCRIBED, [])
+    return [each for each in found if not present.isdisjoint(each.artists)]
+
+
+def own_marks(figure: Figure) -> pd.DataFrame:
+    """Return a row for each mark that no description has drawn."""
+    parts = []
+    panels = (axes for axes in figure.axes if axes.get_label() != "<colorbar>")
+    for panel, axes in enumerate(panels, 1):
+        known = {artist for each in _described(axes) for artist in each.artists}
+        labels = {
+            part: group.get_label() for group in axes.containers for part in group.get_children()
+        }
+        for artist in (*axes.lines, *axes.collections, *axes.patches, *axes.images):
+            if artist in known or not artist.get_visible():
+                continue
+            label = str(labels.get(artist) or artist.get_label())
+            for mark, places, values in _marks_of(artist, axes):
+                x, y = _numbers(places).reshape(-1, 2).T
+                value = np.nan if values is None else _numbers(values).ravel()
+                cells = [panel, mark, None if label.startswith("_") else label, x, y, value]
+                parts.append(pd.DataFrame(dict(zip(COLUMNS, cells, strict=True))))
+    parts = [part for part in parts if len(part)]
+    return pd.concat(parts, ignore_index=True) if parts else pd.DataFrame()
+
+
+def _numbers(values: Any) -> Values:
+    return np.ma.filled(np.ma.asarray(values, dtype=float), np.nan)
+
+
+def _marks_of(artist: Artist, axes: Axes) -> Iterator[Marks]:
+    if isinstance(artist, Line2D):
+        mark = "dot" if artist.get_linestyle() == "None" else "line"
+        yield mark, _in_data(artist.get_xydata(), artist, axes), None
+    elif isinstance(artist, QuadMesh):
+        corners = np.asarray(artist.get_coordinates())
+        values = artist.get_array()
+        is_flat = values is not None and values.size == corners[1:, 1:, 0].size
+        places = (corners[1:, 1:] + corners[:-1, :-1]) / 2 if is_flat else corners
+        yield "cell", places, values if values is not None and values.ndim < 3 else None
+    elif isinstance(artist, AxesImage):
+        yield from _pixels(artist)
+    elif isinstance(artist, Collection):
+        yield from _of_collection(artist, axes)
+    elif isinstance(artist, Rectangle) and artist.get_data_transform() is axes.transData:
+        yield from _bar(artist, axes)
+    elif isinstance(artist, Patch):
+        corners = artist.get_patch_transform().transform(artist.get_path().vertices)
+        yield "outline", _in_data(corners, artist, axes), None
+
+
+def _of_collection(artist: Collection, axes: Axes) -> Iterator[Marks]:
+    values = artist.get_array()
+    if isinstance(artist, PathCollection) or artist.get_offset_transform() is axes.transData:
+        places = np.ma.asarray(artist.get_offsets())
+        yield "dot", places, values if values is not None and values.size == len(places) else None
+        return
+    paths = artist.get_paths()
+    for place, path in enumerate(paths):  # a contour has a path for each level
+        has_values = values is not None and values.size == len(paths)
+        value = [values[place]] * len(path.vertices) if values is not None and has_values else None
+        mark = "line" if isinstance(artist, LineCollection) else "outline"
+        yield mark, _in_data(path.vertices, artist, axes), value
+
+
+def _bar(bar: Rectangle, axes: Axes) -> Iterator[Marks]:
+    """Yield the middle of a bar's end, with its length as the value."""
+    box = bar.get_bbox()
+    groups = (group for group in axes.containers if bar in group.get_children())
+    if any(getattr(group, "orientation", None) == "horizontal" for group in groups):
+        yield "bar", [box.x1, (box.y0 + box.y1) / 2], [box.width]
+    elif box.width:  # seaborn makes its legend of bars without a size
+        yield "bar", [(box.x0 + box.x1) / 2, box.y1], [box.height]
+
+
+def _pixels(image: AxesImage) -> Iterator[Marks]:
+    values = image.get_array()
+    if values is None or values.ndim != 2:  # a photograph has no numbers
+        return
+    left, right, bottom, top = image.get_extent()
+    first, last = (top, bottom) if image.origin == "upper" else (bottom, top)
+    x = left + (right - left) * (np.arange(values.shape[1]) + 0.5) / values.shape[1]
+    y = first + (last - first) * (np.arange(values.shape[0]) + 0.5) / values.shape[0]
+    yield "cell", np.stack(np.meshgrid(x, y), axis=-1), values
+
+
+def _in_data(places: Any, artist: Artist, axes: Axes) -> Any:
+    """Return places without the coordinates that are shares of the panel, as the ends of `axhline` are."""
+    own = artist.get_data_transform() if isinstance(artist, Patch) else artist.get_transform()
+    is_data = own.contains_branch_separately(axes.transData)
+    return np.where(is_data, np.reshape(places, (-1, 2)), np.nan)

@@ -1,0 +1,117 @@
+"""Give a panel's axes their scales and ticks, and the values of a factor their places."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+from matplotlib import colors, ticker
+from matplotlib.axes import Axes
+from matplotlib.axis import Axis as DrawnAxis
+
+from quorumlab.sim_core.analysis.comparison.factors import Factor
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.findings.figures.axes import Axis
+from quorumlab.sim_core.findings.plotting.lettering import characters_in, lettered
+from quorumlab.sim_core.text.math_titles import as_plain
+
+LINEAR_PART = 0.4
+"""The length of the linear part of a `symlog` axis, in powers of ten."""
+MOST_LEVEL_TICKS = 8
+SLANT = 35
+
+
+def set_scale(axes: Axes, name: str, axis: Axis) -> None:
+    """Set the scale and the ticks of the axis `x` or `y`."""
+    if axis.scale == "linear":
+        return
+    options = {"linthresh": axis.linear_up_to, "linscale": LINEAR_PART}
+    getattr(axes, f"set_{name}scale")(axis.scale, **options if axis.scale == "symlog" else {})
+    set_ticks(getattr(axes, f"{name}axis"), axis)
+
+
+def set_ticks(drawn: DrawnAxis, axis: Axis) -> None:
+    """Set the ticks of a logarithmic axis. Matplotlib's own are good only for several powers of ten."""
+    if axis.scale == "linear":
+        return
+    are_powers = all(math.log10(abs(tick)).is_integer() for tick in axis.ticks if tick)
+    drawn.set_minor_formatter(ticker.NullFormatter())
+    if axis.scale == "symlog":
+        drawn.set_minor_locator(ticker.NullLocator())
+    if axis.ticks and not (are_powers and axis.scale == "log" and len(axis.ticks) > 1):
+        drawn.set_major_locator(ticker.FixedLocator(axis.ticks))
+        if not are_powers:
+            drawn.set_major_formatter(ticker.FuncFormatter(_plain_number))
+
+
+def _plain_number(value: float, _: Any = None) -> str:
+    return _with_minus(f"{value:.12g}")
+
+
+def norm_of(axis: Axis, values: Values) -> colors.Normalize:
+    """Return the scale from values to shades."""
+    values = values[np.isfinite(values)]
+    ends = {"vmin": values.min(), "vmax": values.max()} if len(values) else {"vmin": 1, "vmax": 2}
+    if axis.scale == "symlog":
+        return colors.SymLogNorm(axis.linear_up_to, LINEAR_PART, **ends)
+    return colors.LogNorm(**ends) if axis.scale == "log" else colors.Normalize(**ends)
+
+
+def place_numbers(axes: Axes, name: str, factor: Factor, axis: Axis, inches: float) -> Values:
+    """Put a factor's values at their true distances, and return their places."""
+    set_scale(axes, name, axis)
+    drawn = getattr(axes, f"{name}axis")
+    levels = np.array(factor.levels, dtype=float)
+    labels = [factor.label(level) for level in factor.levels]
+    positions = drawn.get_transform().transform(levels)
+    narrowest = np.diff(positions).min() / np.ptp(positions) if len(levels) > 1 else 1.0
+    needed = 1 + max(map(len, labels)) if name == "x" else 3
+    has_room = characters_in(narrowest * inches) >= needed and len(levels) <= MOST_LEVEL_TICKS
+    if factor.titles_of_values or has_room:
+        drawn.set_ticks(levels, [lettered(_with_minus(label)) for label in labels])
+        drawn.set_minor_locator(ticker.NullLocator())
+    elif axis.scale == "linear" and (levels == levels.round()).all():
+        use_whole_ticks(drawn)
+    return levels
+
+
+def use_whole_ticks(drawn: DrawnAxis) -> None:
+    """Give a linear axis no ticks between whole numbers."""
+    drawn.set_major_locator(ticker.MaxNLocator("auto", steps=[1, 2, 5, 10], integer=True))
+
+
+def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
+    """Put a factor's values at 0, 1, 2 and so on, and return these places.
+
+    Labels that do not fit side by side are wrapped or slanted. Of many numbers, only some get a label.
+    """
+    drawn = getattr(axes, f"{name}axis")
+    places = np.arange(len(factor.levels), dtype=float)
+    labels = [factor.label(level) for level in factor.levels]
+    longest = max(len(word) for label in labels for word in as_plain(label).split(" "))
+    room = characters_in(inches, f"{name}tick.labelsize")
+    stride = 1
+    if factor.is_number:
+        labels = list(map(_with_minus, labels))
+        stride = math.ceil(len(labels) * (longest + 1 if name == "x" else 3) / max(1, room))
+    width = room * stride // len(labels) - 1
+    is_slanted = name == "x" and longest > width and not factor.is_number
+    most = max(width, longest) if name == "x" and not is_slanted else 24
+    drawn.set_ticks(places[::stride], _in_lines(labels[::stride], most))
+    if is_slanted:
+        is_upright = width < 2
+        for label in drawn.get_ticklabels():
+            label.set(rotation=90 if is_upright else SLANT, rotation_mode="anchor", ha="right")
+            label.set(va="center" if is_upright else "top")
+    getattr(axes, f"set_{name}lim")(-0.5, len(places) - 0.5)
+    return places
+
+
+def _in_lines(labels: Sequence[str], most: int) -> list[str]:
+    return [lettered(label, most, fewest=1) for label in labels]
+
+
+def _with_minus(label: str) -> str:
+    return f"{ticker.Formatter.fix_minus(label[:1])}{label[1:]}"

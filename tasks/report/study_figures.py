@@ -1,0 +1,196 @@
+"""Draw the figures that a study names, and write their files.
+
+The driver draws the descriptions, while a child process calls the functions (`figure_functions.py`). Both
+use Matplotlib. A figure that fails becomes a warning, and the other figures are still written.
+
+The file `figures.json` has the caption of each figure that has been drawn, and the files of the project
+that the functions have read. Prefect's artifact takes the captions from there, and `--watch` and archives
+the files.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import struct
+from collections.abc import Iterator, Mapping, Sequence
+from html import escape
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.of_study import figures_of
+from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.text.escaping import for_file
+from quorumlab.sim_core.text.math_titles import as_plain
+from quorumlab.tasks.report.figure_functions import FUNCTIONS, Drawn, Request, project_of
+
+if TYPE_CHECKING:  # they are slow to import
+    from quorumlab.sim_core.findings.charts.theme import Picture
+    from quorumlab.sim_core.findings.figures.source import Source
+    from quorumlab.sim_core.findings.figures.table import FigureTable
+
+RECORD = "figures.json"
+SETTINGS = "matplotlibrc"
+SUFFIXES = (".svg", ".png", ".pdf", ".csv")
+ADVICE = "Correct it and run the command again, which simulates nothing"
+PIXELS_PER_INCH = 140
+"""The size of a figure in the report. At 96, the text of a journal's column would be too small to read."""
+
+
+class StudyFigures(NamedTuple):
+    """The figures of a study, once they have been drawn."""
+
+    drawn: Mapping[str, Drawn]
+    """By the name of their files, in the study's order."""
+    warnings: list[str]
+
+    @property
+    def pictures(self) -> list[Picture]:
+        """The pictures for a page, with their captions."""
+        from quorumlab.sim_core.findings.charts.theme import Picture
+
+        return [
+            Picture(name, as_image(each, name), as_plain(each.caption))
+            for name, each in self.drawn.items()
+            if each.contents
+        ]
+
+    @property
+    def files_of_failed(self) -> list[str]:
+        """The names of the files that could not be made. Earlier ones must not pass for the present figure."""
+        failed = (name for name, each in self.drawn.items() if not each.contents)
+        return [name + suffix for name in failed for suffix in SUFFIXES]
+
+    def write(self, folder: Path) -> list[Path]:
+        """Write the files of all figures, and return their paths."""
+        contents = {
+            folder / (name + suffix): content
+            for name, each in self.drawn.items()
+            for suffix, content in each.contents.items()
+        }
+        for path, content in contents.items():
+            write_whole(path, content)
+        return list(contents)
+
+    def write_record(self, folder: Path) -> Path:
+        """Write `figures.json` into an experiment's folder, and return its path."""
+        record = {
+            "captions": {
+                n: as_plain(each.caption) for n, each in self.drawn.items() if each.contents
+            },
+            "inputs": sorted({file for each in self.drawn.values() for file in each.inputs}),
+        }
+        write_whole(folder / RECORD, json.dumps(record, indent=1) + "\n")
+        return folder / RECORD
+
+
+def captions_in(folder: Path) -> dict[str, str]:
+    """Return the captions of an experiment's figures, by the name of their files."""
+    return dict(_record_in(folder).get("captions", {}))
+
+
+def inputs_of(config: ExperimentConfig, folder: Path | None = None) -> list[str]:
+    """Return the project's files that a study's figures depend on, as far as its `folder` shows them."""
+    if not config.named_figures:
+        return []
+    named = (function.rpartition(":")[0] for function in config.figure_functions.values())
+    read = _record_in(folder).get("inputs", ()) if folder and config.figure_functions else ()
+    return list(dict.fromkeys([SETTINGS, *named, *read]))
+
+
+def _record_in(folder: Path) -> dict[str, dict[str, str]]:
+    try:
+        return dict(json.loads((folder / RECORD).read_bytes()))
+    except (FileNotFoundError, ValueError, TypeError):  # no figure has been drawn, or it is edited
+        return {}
+
+
+def draw_figures(
+    config: ExperimentConfig, source: Source, experiment: str, workspace: Path, origin: str
+) -> StudyFigures:
+    """Draw all figures of a study.
+
+    Args:
+        config: The configuration, which names the figures.
+        source: The runs that the descriptions are drawn from.
+        experiment: The name by which the functions' results are loaded.
+        workspace: The folder from which they are loaded.
+        origin: Goes into the metadata of the files.
+    """
+    if not source.finished:
+        return StudyFigures(
+            {for_file(n, config.named_figures): Drawn() for n in config.named_figures}, []
+        )
+    project = project_of(config, workspace)
+    request = Request(experiment, workspace.absolute(), project, config.figure_functions, origin)
+    try:
+        of_functions = FUNCTIONS.begin(request)
+        drawn = dict(_of_descriptions(config, source, project, origin)) | dict(of_functions)
+    finally:
+        FUNCTIONS.close()
+    warnings = [
+        f"figures.{name}: {warning}" + ("" if drawn[name].contents else f"\n{ADVICE}")
+        for name in config.named_figures
+        for warning in drawn[name].warnings
+    ]
+    return StudyFigures({for_file(n, drawn): drawn[n] for n in config.named_figures}, warnings)
+
+
+def _of_descriptions(
+    config: ExperimentConfig, source: Source, project: Path, origin: str
+) -> Iterator[tuple[str, Drawn]]:
+    for name, figure in figures_of(config).items():
+        from quorumlab.sim_core.findings.figures.tabulate import tables_of  # slow
+
+        try:
+            yield name, draw_tables(tables_of(figure, source), project, f"{name}: {origin}")
+        except UserError as error:
+            yield name, Drawn(warnings=[str(error)])
+
+
+def draw_tables(
+    tables: Sequence[FigureTable], project: Path, title: str, suffixes: Sequence[str] = SUFFIXES
+) -> Drawn:
+    """Return some files of a figure, given its tables. `title` goes into their metadata.
+
+    Raises:
+        UserError: The project's `matplotlibrc` cannot be read or used.
+    """
+    from quorumlab.sim_core.findings.charts.source_data import csv_of_frames  # these are slow
+    from quorumlab.sim_core.findings.figures.captions import caption_of
+    from quorumlab.sim_core.findings.plotting.assembly import figure_of
+    from quorumlab.sim_core.findings.plotting.files import contents_of, noting_warnings
+    from quorumlab.sim_core.findings.plotting.style import paper_style
+
+    notes: list[str] = []
+    with noting_warnings(notes), paper_style(project):
+        pictures = [suffix for suffix in suffixes if suffix != ".csv"]
+        try:
+            contents: dict[str, str | bytes] = {
+                **contents_of(figure_of(tables, project), title, pictures)
+            }
+        except (RuntimeError, ValueError) as error:
+            if not (project / SETTINGS).is_file():
+                raise
+            # For example, `text.usetex` needs LaTeX.
+            raise UserError(
+                f"Matplotlib cannot draw it with the file {SETTINGS}: {error}"
+            ) from error
+    if ".csv" in suffixes:
+        contents[".csv"] = csv_of_frames([table.to_frame() for table in tables])
+    return Drawn(contents, caption_of(tables), notes)
+
+
+def as_image(drawn: Drawn, name: str) -> str:
+    """Return a figure as an element of a page. An SVG from a user's function could hold scripts."""
+    png = drawn.contents[".png"]
+    assert isinstance(png, bytes)
+    (pixels,) = struct.unpack(">I", png[16:20])
+    place = png.find(b"pHYs")
+    per_inch = struct.unpack(">I", png[place + 4 : place + 8])[0] * 0.0254 if place > 0 else 192
+    address = f"data:image/png;base64,{base64.b64encode(png).decode()}"
+    width = round(PIXELS_PER_INCH * pixels / per_inch)
+    words = escape(as_plain(drawn.caption) or name)
+    return f'<img class="chart" src="{address}" width="{width}" alt="{words}">'
