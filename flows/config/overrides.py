@@ -21,7 +21,8 @@ from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.names import without_quoted_names
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
-from quorumlab.flows.config.title_strings import OVERRIDE as OF_TITLE
+from quorumlab.flows.config.title_strings import SETTING as TITLE
+from quorumlab.flows.config.title_strings import is_literal_title
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
@@ -152,9 +153,10 @@ def quote_title(override: str) -> str:
     >>> print(quote_title(r"titles.rate=Rate ${\beta}$, per day"))
     titles.rate='Rate \${\beta}$, per day'
     """
-    key, _, value = override.partition("=")
-    if not OF_TITLE.fullmatch(key):
+    found = TITLE.fullmatch(override)
+    if found is None:
         return override
+    key, value = found.groups()
     is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "'\""
     return f"{key}=" + re.sub(r"(?<!\\)\$\{", r"\\${", value if is_quoted else quoted(value))
 
@@ -326,6 +328,8 @@ def _objection(override: Any) -> str | None:
 
 def not_data(text: str) -> str | None:
     """Return why a key or value is refused even from a trusted user, or None if it is accepted."""
+    if is_literal_title(text):
+        return None
     if ENVIRONMENT.search(text):
         is_variable = text.lstrip("+").startswith("hydra.job.")
         advice = "List the variable in hydra.job.env_copy" if is_variable else "Pass KEY=$VARIABLE"

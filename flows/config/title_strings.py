@@ -18,8 +18,8 @@ import yaml  # type: ignore[import-untyped]
 from quorumlab.sim_core.config.figures import SECTION as FIGURES
 from quorumlab.sim_core.config.titles import SECTION as TITLES
 
-OVERRIDE = re.compile(rf"\+*({FIGURES}\.[^.=]+\.)?{TITLES}\.[^=]+")
-"""The key of an override that sets one title."""
+SETTING = re.compile(rf'(\+*(?:{FIGURES}\.[^.=]+\.)?{TITLES}\.(?:"[^"]*"|[^="])+)=(.*)', re.DOTALL)
+"""An override that sets one title: its key, which may have a quoted part such as `"rule=a"`, and its value."""
 
 
 def without_interpolations(title: str) -> str:
@@ -29,6 +29,16 @@ def without_interpolations(title: str) -> str:
     \${\beta}$
     """
     return re.sub(r"(\\*)\$\{", lambda found: found[1] * 2 + r"\${", title)
+
+
+def is_literal_title(setting: str) -> bool:
+    r"""Return whether `KEY=VALUE` sets a title in which OmegaConf finds no interpolation.
+
+    >>> [is_literal_title(each) for each in (r"titles.a=\${b}", r"titles.a=\\${b}", r"a=\${b}")]
+    [True, False, False]
+    """
+    are_escaped = all(len(each) % 2 for each in re.findall(r"(\\*)\$\\*\{", setting))
+    return are_escaped and SETTING.fullmatch(setting) is not None
 
 
 def with_literal_titles(stream: io.StringIO) -> io.StringIO:

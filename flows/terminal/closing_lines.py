@@ -16,11 +16,13 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.sim_core.analysis.records import metric_names
+from quorumlab.sim_core.analysis.records import metric_names, settings_by_label
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
+from quorumlab.sim_core.runs.slices import factor_names, full_name
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
@@ -33,7 +35,11 @@ def unreported_metrics(outcome: Outcome, session: Session) -> Iterator[str]:
     reported = metric_names(outcome.results.records)
     described = getattr(session.config, "metrics", None)
     if reported and isinstance(described, dict):
-        for name in described:
+        is_open = described.keys() - {*reported}
+        settings = settings_by_label(outcome.results.records) if is_open else {}
+        # A factor may be described too, for its title and unit.
+        factors = {*factor_names(settings)}
+        for name in (n for n in described if plain_name(full_name(n, settings)) not in factors):
             is_derived = parse_expression(name, reported) or parse_threshold(name)
             if stored_name(name) not in reported and not is_derived:
                 try:

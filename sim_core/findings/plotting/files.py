@@ -35,7 +35,9 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
         file = io.BytesIO()
         metadata = {"Title": printable(title), **WITHOUT_DATE[suffix]}
         figure.savefig(file, format=suffix[1:], metadata=metadata, **options)
-        contents[suffix] = file.getvalue()
+        content = file.getvalue()
+        # Like our other SVG files, it begins with its element, so that a page can include it.
+        contents[suffix] = content[content.index(b"<svg") :] if suffix == ".svg" else content
     return contents
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import matplotlib as mpl
-from cycler import cycler
+from matplotlib.rcsetup import cycler
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.colours import IN_PRINT

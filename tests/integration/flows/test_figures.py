@@ -46,7 +46,7 @@ def test_study_draws_its_figures_and_no_others():
     assert peaks["value"].tolist() == (3 * peaks["beta"] * peaks["size"]).tolist()
     assert len(pd.read_csv(results.folder / "plots/course.csv")) == 3 * 4
     assert results.plot("course").data.groupby("step")["mean"].max().tolist() == [0, 30, 60, 90]
-    assert "where size is 10" in (results.folder / "report.html").read_text()
+    assert "Where size is 10" in (results.folder / "report.html").read_text()
     assert results.plot(x="beta", y="end").data.query("entry == 'a'")["share"].tolist() == [0, 1, 0]
 
 

@@ -25,6 +25,7 @@ NOT_IMPORTED = {
     "pip": "Ray runs it",
     "psycopg": "SQLAlchemy loads it",
     "py-spy": "`profile` runs it",
+    "seaborn": "users' figure functions import it",
     "whenever": "Prefect's scheduler needs a newer version than Prefect declares",
 }
 PRIVATE_USE = {

@@ -178,3 +178,31 @@ def test_libraries_are_imported_before_the_save_unless_that_changes_a_result(pro
         n_imports += n_new_imports
         assert sums(project)[-1] == expected
     end(process)
+
+
+def test_edited_title_function_and_style_are_drawn_without_a_run(project):
+    function = """
+        import style
+
+        def level(results):
+            figure = results.figure(x="a", y="sum")
+            figure.axes[0].set_xlabel("first " + style.WORD)
+            return figure
+    """
+    study = """
+        points: {grid: ["parameters.a=1,2"]}
+        titles: {sum: Total}
+        figures: {level: "figures.py:level"}
+    """
+    write({"figures.py": function, "style.py": "WORD = 'old'", "conf/study/s.yaml": study})
+    process = project.start(*RUN, *ALONE, "output.plots=true", "experiment.name=w", "--watch")
+    until(process)
+    picture = Path("workspace/experiments/w/plots/level.svg")
+    for file, old, new, shown in [
+        ("conf/study/s.yaml", "Total", "In all", ">In all<"),
+        ("figures.py", "first", "second", ">second old<"),
+        ("style.py", "old", "new", ">second new<"),
+    ]:
+        save(file, old, new)
+        assert "2 of 2 runs finished (2 reused)" in until(process)
+        assert shown in picture.read_text()

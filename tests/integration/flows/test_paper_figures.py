@@ -1,0 +1,285 @@
+"""A study's figures as a paper needs them: its words, its functions, and its files.
+
+The model has no noise in its means: the wait is `6 * rate / doctors` plus -1, 0 or 1, by the seed.
+"""
+
+import json
+import re
+from contextlib import chdir
+from pathlib import Path
+from xml.etree import ElementTree
+
+import matplotlib as mpl
+import pandas as pd
+import pytest
+from matplotlib import pyplot as plt
+from matplotlib.figure import Figure
+from pypdf import PdfReader
+
+import quorumlab
+from quorumlab.flows.config.compose import compose_study
+from quorumlab.flows.config.registered import refuse_untrusted
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from tests.support.commands.inline import call
+from tests.support.commands.projects import shared_project, write
+
+FILES = {
+    "clinic.py": """
+        def simulate(cfg, rule="fifo", seed=0):
+            wait = 6 * cfg["rate"] / cfg["doctors"] + seed - 2
+            return {"wait": wait, "late": 2 * wait}
+    """,
+    "limits.txt": "7",
+    "shared_style.py": "GREY = '0.4'",
+    "private.txt": "no figure reads this",
+    "figures.py": '''
+        import os
+        from pathlib import Path
+
+        import altair
+        import seaborn
+
+        from shared_style import GREY
+
+        def limit(results):
+            """Waits, and the <limit>."""
+            figure = results.figure("waits")
+            figure.axes[0].axhline(int(Path("limits.txt").read_text()), color=GREY, label="limit")
+            return figure
+
+        def jittered(results):
+            runs = results.to_frame()
+            seaborn.stripplot(runs, x="cfg.doctors", y="wait")
+            return seaborn.pointplot(runs, x="cfg.doctors", y="wait", n_boot=20)
+
+        def chart(results):
+            return altair.Chart(results.means[["wait", "late"]]).mark_point().encode(x="wait", y="late")
+
+        def broken(results):
+            return results.to_frame()["nope"]
+
+        def crash(results):
+            os._exit(3)
+
+        def nothing(results):
+            pass
+    ''',
+    "conf/study/s.yaml": r"""
+        model: clinic.py:simulate
+        experiment: {name: s, seeds: [1, 2, 3]}
+        points:
+          grid: ["parameters.cfg.rate=1,2,3", "parameters.cfg.doctors=1,2"]
+        metrics:
+          late: {title: Delay, unit: min}
+          cfg.doctors: {title: Doctors}
+        titles:
+          rate: Arrivals ${\lambda}$
+          wait: Wait (min) at $5 <b> ${oc.env:HOME}
+          doctors=1: Alone
+        figures:
+          waits: {x: rate, y: wait, color: doctors, errorbar: range}
+          limit: figures.py:limit
+          jittered: figures.py:jittered
+    """,
+}
+QUICK = (
+    "executor=inline",
+    "orchestrator=none",
+    "tracking=off",
+    "validation=off",
+    "check_seed=false",
+)
+WAIT = "Wait (min) at $5 <b> ${oc.env:HOME}"
+FOLDER = Path("workspace/experiments/s")
+
+
+def run(*words):
+    done = call("run", "+study=s", *QUICK, *words, columns=400)
+    return done._replace(out=done.out + done.err)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _project(tmp_path_factory):
+    with shared_project(tmp_path_factory, FILES):
+        done = run()
+        assert (done.code, "warning" in done.out) == (0, False), done.out
+        yield
+
+
+def words_in(svg):
+    texts = ElementTree.parse(svg).iter("{http://www.w3.org/2000/svg}text")
+    return without_spaces("|".join("".join(text.itertext()) for text in texts))
+
+
+def without_spaces(words):
+    """In a formula, each character has its own place, and a space is no character."""
+    return "".join(words.split())
+
+
+def test_picture_has_the_words_of_the_study_and_its_caption_has_the_notes():
+    words = words_in(FOLDER / "plots/waits.svg")
+    for wanted in ("Arrivals λ", WAIT, "Doctors|Alone|2"):
+        assert without_spaces(wanted) in words
+    assert not re.search("cfg|runs|ean", words)
+    caption = f"{WAIT} against Arrivals λ, by Doctors. Mean with the range of the runs; runs per point: 3."
+    assert json.loads((FOLDER / "figures.json").read_text())["captions"]["waits"] == caption
+    report = (FOLDER / "report.html").read_text()
+    assert "<figcaption>Waits, and the &lt;limit&gt;.</figcaption>" in report
+    assert report.count('<img class="chart"') == 3
+    assert r"\includegraphics{../plots/limit.pdf}" in (FOLDER / "paper/captions.tex").read_text()
+
+
+def test_pdf_fits_a_column_and_has_its_fonts():
+    (page,) = PdfReader(FOLDER / "plots/waits.pdf").pages
+    assert float(page.mediabox.width) == pytest.approx(3.4 * 72)
+    fonts = [font.get_object() for font in page["/Resources"]["/Font"].values()]
+    assert fonts
+    assert all("/FontFile2" in font["/DescendantFonts"][0]["/FontDescriptor"] for font in fonts)
+
+
+def test_table_of_a_function_has_its_description_and_its_own_marks():
+    table = pd.read_csv(FOLDER / "plots/limit.csv")
+    described = table.dropna(subset="outcome")
+    means = 6 * described["cfg.rate"] / described["cfg.doctors"]
+    assert len(described) == 6
+    assert described[["low", "value", "high"]].to_numpy().tolist() == [
+        [m - 1, m, m + 1] for m in means
+    ]
+    own = table.dropna(subset="mark")
+    assert set(zip(own["label"], own["y"], strict=True)) == {("limit", 7)}
+    assert own["x"].isna().all()
+    dots = pd.read_csv(FOLDER / "plots/jittered.csv").query("mark == 'dot'")
+    waits = [6 * rate / n + noise for rate in (1, 2, 3) for n in (1, 2) for noise in (-1, 0, 1)]
+    assert sorted(dots["y"]) == sorted(waits)
+
+
+def test_python_gets_an_ordinary_figure_and_keeps_its_own_state():
+    results = quorumlab.load("s")
+    own = plt.figure()
+    settings = dict(mpl.rcParams)
+    figure = results.figure("waits", y="late", titles={"color": "Staff"})
+    of_function = results.figure("limit")
+    assert (dict(mpl.rcParams), plt.get_fignums(), own.axes) == (settings, [own.number], [])
+    plt.close(own)
+    (axes,) = figure.axes
+    assert type(figure) is Figure
+    assert (axes.get_ylabel(), axes.get_legend().get_title().get_text()) == ("Delay (min)", "Staff")
+    lines, labels = axes.get_legend_handles_labels()
+    assert labels == ["Alone", "2"]
+    assert lines[1].get_xydata().tolist() == [[1, 6], [2, 12], [3, 18]]
+    assert of_function.axes[0].get_legend_handles_labels()[1] == ["Alone", "2", "limit"]
+    assert results.plot("waits").to_dict()["layer"]
+
+
+def test_figure_is_drawn_on_given_axes():
+    results = quorumlab.load("s")
+    own = Figure()
+    left, right = own.subplots(1, 2)
+    assert results.figure(x="doctors", y="wait", kind="bar", where={"rate": 2}, ax=right) is own
+    assert [bar.get_height() for bar in right.patches] == [12, 6]
+    assert not left.has_data()
+    with pytest.raises(UserError, match="has 2 panels, but got 1 axes"):
+        results.figure(x="rate", y="wait", facet="doctors", ax=left)
+
+
+def test_plot_takes_the_same_fields():
+    fields = ("--x", "rate", "--y", "wait", "--color", "doctors", "--estimator", "sd")
+    done = call(
+        "plot", "s", *fields, "--titles", "y: Spread $s$", "--titles", "wiat: W", "-o", "sd.svg"
+    )
+    assert "nothing is called wiat, so its title is not used. Did you mean wait?" in done.out
+    assert "caption: Spread s against Arrivals λ" in done.out
+    assert "|Spreads|" in words_in("sd.svg")
+    assert call("plot", "s", *fields, "-o", "sd.csv").code == 0
+    assert pd.read_csv("sd.csv")["value"].tolist() == [1] * 6  # of -1, 0 and 1
+    assert "expected 'NAME: TITLE'" in call("plot", "s", "--titles", "y=Wait").err
+
+
+def test_archive_draws_the_same_tables_and_pictures_in_an_empty_folder(tmp_path):
+    assert call("archive", "s", str(tmp_path / "s.zip")).code == 0
+    ours = FOLDER.absolute() / "plots"
+    with chdir(tmp_path):
+        done = call("reproduce", "s.zip", "copy", "--yes")
+    assert done.code == 0, done
+    assert "figures.py:limit, for the figure limit" in done.out
+    assert not (tmp_path / "copy/private.txt").exists()
+    names = [
+        f"{n}.{suffix}"
+        for n in ("waits", "limit", "jittered")
+        for suffix in ("csv", "png", "svg", "pdf")
+    ]
+    for folder in ("redrawn/s", "workspace/experiments/s/plots"):
+        theirs = tmp_path / "copy" / folder
+        assert [n for n in names if (theirs / n).read_bytes() != (ours / n).read_bytes()] == []
+
+
+def test_failing_functions_spare_the_results_and_the_other_figures():
+    words = ("experiment.name=failing", "figures.jittered=figures.py:chart")
+    folder = Path("workspace/experiments/failing/plots")
+    assert run(*words, "figures.old={x: rate, y: wait}").code == 0
+    assert pd.read_csv(folder / "jittered.csv")["late"].tolist() == [12, 6, 24, 12, 36, 18]
+    failing = ("limit=figures.py:crash", "old=figures.py:broken", "none=figures.py:nothing")
+    done = run(*words, *(f"figures.{word}" for word in failing))
+    assert done.code == 0
+    assert "18 of 18 runs finished (18 reused)" in done.out
+    assert re.search(r"figures.limit: its process \d+ ended with exit code 3", done.out)
+    assert re.search(
+        r"figures.old: KeyError: 'nope'\s+figures.py:\d+ in broken: return res", done.out
+    )
+    assert "figures.py:nothing has returned nothing. Return a Matplotlib figure" in done.out
+    assert {path.stem for path in folder.iterdir()} == {"waits", "jittered"}
+
+
+def test_matplotlibrc_sets_size_and_fonts_and_a_change_draws_again(tmp_path):
+    words = ("experiment.name=styled", "~figures.limit", "~figures.jittered")
+    assert run(*words).code == 0
+    write({"matplotlibrc": "figure.figsize: 5, 2\nfont.family: serif"})
+    try:
+        assert "(18 reused)" in run(*words).out
+        write({"matplotlibrc": "font.size: huge"})
+        mistaken = call("plot", "styled", "-o", str(tmp_path / "a.png"))
+    finally:
+        Path("matplotlibrc").unlink()
+    (page,) = PdfReader("workspace/experiments/styled/plots/waits.pdf").pages
+    assert [float(page.mediabox.width), float(page.mediabox.height)] == [5 * 72, 2 * 72]
+    assert any("Serif" in font["/BaseFont"] for font in page["/Resources"]["/Font"].values())
+    assert (mistaken.code, "font.size" in mistaken.err) == (2, True)
+
+
+@pytest.mark.parametrize(
+    ("word", "message"),
+    [
+        (
+            "figures.a=figures.py:limt",
+            r"figures.a: figures.py has no function limt.*Did you mean limit\?",
+        ),
+        ("figures.a=none.py:limit", "figures.a: cannot read none.py"),
+        ("figures.a=limit", "or a function such as figures.py:waits"),
+        ("figures.waits.estimator=rms", "errorbar: range shows the values of single runs"),
+    ],
+)
+def test_wrong_figure_is_refused_before_the_runs(word, message):
+    done = run("experiment.name=never", word)
+    assert (done.code, bool(re.search(message, done.out))) == (2, True), done.out
+    assert "never" not in quorumlab.experiments()["name"].tolist()
+
+
+def test_wrong_titles_are_reported_before_the_runs_if_they_can_be():
+    words = (
+        "titles.docters=Staff, in all",
+        "titles.zebra=Z",
+        '+titles."rate=7"=Many',
+        "titles.late=L",
+    )
+    done = run("experiment.name=typos", "experiment.seeds=[4]", "output.plots=false", *words)
+    before, _, after = done.out.partition("How do")
+    assert "nothing is called docters, so its title is not used. Did you mean doctors?" in before
+    assert "nothing is called rate=7, so its title is not used. The values are 1, 2, 3" in before
+    assert "nothing is called zebra" in done.out
+    assert "called late" not in done.out
+    assert after
+
+
+def test_form_cannot_name_a_function():
+    with pytest.raises(ConfigurationError, match="a form cannot name a function"):
+        refuse_untrusted(*compose_study(["figures.a=figures.py:limit"]))
