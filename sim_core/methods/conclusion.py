@@ -31,8 +31,8 @@ def findings_of(method: Method, so_far: History) -> Findings:
         advice = f"Wait for its command, or continue it: quorumlab resume {name}"
         message = "{subjects} has not ended, so its answer may change"
         warnings.insert(0, Doubt(UNFINISHED, message, (name,), advice))
-    found = with_figures(found, so_far.results, so_far.ledger, method.config)
-    return replace(found, warnings=tuple(warnings), is_sample=method.traits.is_sample)
+    found = replace(found, warnings=tuple(warnings), is_sample=method.traits.is_sample)
+    return with_figures(found, so_far.results, so_far.ledger, method.config)
 
 
 def warnings_of_runs(method: Method, results: ExperimentResults) -> Sequence[Doubt]:

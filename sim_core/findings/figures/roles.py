@@ -38,7 +38,7 @@ from quorumlab.sim_core.runs.slices import (
     is_in_slice,
     selected,
 )
-from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.text.messages import expect_known, similar_names
 
 POINT = "point"
 OUTCOME = "outcome"
@@ -172,9 +172,14 @@ def _expect_factors(names: Sequence[str], settings: Settings, figure: Figure) ->
     try:
         expect_known("factor", unknown, [*factor_names(settings), POINT])
     except UserError as error:
-        if figure.kind != "heatmap":
+        if figure.kind == "heatmap":
+            advice = "In a heat map, x and color are the two factors, and y is the result"
+        elif unknown[0] in ("replicate", "seed", "run"):
+            advice = "For a line or a dot for each run, use kind: runs"
+        elif "." in unknown[0] and not similar_names(unknown[0], factor_names(settings)):
+            advice = "To draw the rows of a table, such as agents, make the figure a function"
+        else:
             raise
-        advice = "In a heat map, x and color are the two factors, and y is the result"
         raise UserError(error, code=error.code, advice=advice) from error
 
 
