@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_par
 from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
+from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.findings.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.validation import ValidationReport
@@ -39,7 +40,7 @@ from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
 from quorumlab.tasks.report.study_figures import RECORD as OF_FIGURES
-from quorumlab.tasks.report.study_figures import SETTINGS, draw_figures
+from quorumlab.tasks.report.study_figures import draw_figures
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
@@ -121,7 +122,7 @@ def _style_of_figures(session: Session) -> str | None:
     """Return a hash of the project's `matplotlibrc`, if the study's figures use one."""
     if not session.config.named_figures:
         return None
-    file = project_of(session.config, session.workspace.folder) / SETTINGS
+    file = project_of(session.config, session.workspace.folder) / SETTINGS_FILE
     return sha256_of_file(file) if file.is_file() else None
 
 

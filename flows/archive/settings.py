@@ -21,6 +21,7 @@ from quorumlab.flows.archive.project import ProjectFiles
 from quorumlab.flows.archive.records import Records
 from quorumlab.sim_core.config import ExperimentConfig, SqliteLedger
 from quorumlab.sim_core.config.figures import SECTION as FIGURES
+from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -28,7 +29,7 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
-from quorumlab.tasks.report.study_figures import SETTINGS, inputs_of
+from quorumlab.tasks.report.study_figures import inputs_of
 
 OF_THE_MACHINE = ("tracking", "executor", "monitoring", "retention", "logging", "profiling")
 """The sections that are reset to their defaults. A reviewer must not publish to the author's
@@ -83,7 +84,7 @@ def _add_files_of_figures(experiment: Experiment, project: ProjectFiles) -> Iter
     """Add the study's `matplotlibrc`, its figures' functions, and the files that these have read."""
     folder = Workspace(project.store.workspace).experiment(experiment.name)
     for given in inputs_of(readable_config(experiment), folder):
-        if given == SETTINGS and not (project.source / given).is_file():
+        if given == SETTINGS_FILE and not (project.source / given).is_file():
             continue
         name = project.add_named(given)
         if name not in project.packed:

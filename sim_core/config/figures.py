@@ -25,6 +25,8 @@ from quorumlab.sim_core.schema import Frozen
 SECTION = "figures"
 STEP = "step"
 MAX_FIGURES = 50
+SETTINGS_FILE = "matplotlibrc"
+"""The file in a project that sets the size and fonts of its figures."""
 FUNCTION = re.compile(r"(?P<file>.+\.py):(?P<name>[^\W\d]\w*)")
 
 

@@ -141,7 +141,7 @@ class Titles:
         if layout is None or layout.has_own_names or not layout.is_grid:
             return {}
         # The values of factors would lose the name of a part, and a shared point has several sets of them.
-        has_hidden_parts = any(layout.parts) and layout.of_parts is None
+        has_hidden_parts = len({*layout.parts}) > 1 and layout.of_parts is None
         if has_hidden_parts or len(layout.labels) != len(points):
             return self._with_titles_of_parts(points)
         factors = [layout.factors[axis] for axis in layout.order_of_sweep]

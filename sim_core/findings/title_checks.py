@@ -61,6 +61,8 @@ def title_doubts(
         config.output.time.unit,
         *_in_figures(_described(config).values()),
     }
+    described = getattr(config, "metrics", None)
+    known |= set(described) if results is None and isinstance(described, dict) else set()
     known |= {*config.drawn_keys, *map(plain_name, config.drawn_keys)}
     return _doubts(_sections(config), settings, known, results)
 
@@ -138,7 +140,9 @@ def _on_name(key: str, known: Collection[str], *, are_all_known: bool) -> str | 
     name = key.partition("=")[0]
     if not are_all_known and name in known:  # the value of a category
         return None
-    near = similar_names(key, sorted(known), likeness=0.6 if are_all_known else 0.75)
+    # Before the runs, `late` beside the factor `rate` is more likely a result than a mistake.
+    near = similar_names(key, sorted(known), likeness=0.6 if are_all_known else 0.8)
+    near = near or [each for each in sorted(known) if sorted(each) == sorted(key)]
     if near:
         return f"Did you mean {near[0]}?"
     return "Name a factor, FACTOR=VALUE, a part or a result" if are_all_known else None

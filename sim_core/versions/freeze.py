@@ -6,7 +6,8 @@ and the records of the runs later narrow down which changes count (`use.py`). A 
 - *required*: the model's code, what that code imports, and what `inputs` declares; or
 - *named*: its path stands in the model's code (`mentions.py`); or
 - *usual*: any other file, except documents, pictures, logs and hidden files (`NO_INPUTS`), scripts that
-  start experiments (`STUDY_FILES`), the folders of tools, and what quorumlab itself has written.
+  start experiments (`STUDY_FILES`) or draw figures (`figure_files.py`), the folders of tools, and what
+  quorumlab itself has written.
 
 Earlier outputs of the model (`written.py`) and the matches of `ignore` are left out, unless they are
 required. In a project with too many files or bytes, only required and named files are covered.
@@ -34,6 +35,7 @@ from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.versions.figure_files import figure_files
 from quorumlab.sim_core.versions.fingerprints import (
     CACHES,
     MAX_COPIED_BYTES,
@@ -121,7 +123,7 @@ def freeze(
         for name, history in histories.items()
         if root / name not in required and history.is_output(root / name)
     }
-    own = own_files(project.workspace)
+    own = own_files(project.workspace) | figure_files(project.start)
     usual = {path for path in listing.files - own if _is_usual_input(path, root)}
     hidden = set(outputs)
     if hidden:  # an output may have a second name, through a link

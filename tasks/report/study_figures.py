@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.of_study import figures_of
 from quorumlab.sim_core.system.folders.workspace import write_whole
@@ -32,7 +33,6 @@ if TYPE_CHECKING:  # they are slow to import
     from quorumlab.sim_core.findings.figures.table import FigureTable
 
 RECORD = "figures.json"
-SETTINGS = "matplotlibrc"
 SUFFIXES = (".svg", ".png", ".pdf", ".csv")
 ADVICE = "Correct it and run the command again, which simulates nothing"
 PIXELS_PER_INCH = 140
@@ -97,7 +97,7 @@ def inputs_of(config: ExperimentConfig, folder: Path | None = None) -> list[str]
         return []
     named = (function.rpartition(":")[0] for function in config.figure_functions.values())
     read = _record_in(folder).get("inputs", ()) if folder and config.figure_functions else ()
-    return list(dict.fromkeys([SETTINGS, *named, *read]))
+    return list(dict.fromkeys([SETTINGS_FILE, *named, *read]))
 
 
 def _record_in(folder: Path) -> dict[str, dict[str, str]]:
@@ -172,11 +172,11 @@ def draw_tables(
                 **contents_of(figure_of(tables, project), title, pictures)
             }
         except (RuntimeError, ValueError) as error:
-            if not (project / SETTINGS).is_file():
+            if not (project / SETTINGS_FILE).is_file():
                 raise
             # For example, `text.usetex` needs LaTeX.
             raise UserError(
-                f"Matplotlib cannot draw it with the file {SETTINGS}: {error}"
+                f"Matplotlib cannot draw it with the file {SETTINGS_FILE}: {error}"
             ) from error
     if ".csv" in suffixes:
         contents[".csv"] = csv_of_frames([table.to_frame() for table in tables])

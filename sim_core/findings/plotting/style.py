@@ -15,10 +15,10 @@ from typing import Any
 import matplotlib as mpl
 from matplotlib.rcsetup import cycler
 
+from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.colours import IN_PRINT
 
-FILE = "matplotlibrc"
 SIZE = "figure.figsize"
 COLUMN = [3.4, 2.5]
 """Inches. Most journals have columns of 85 to 90 mm."""
@@ -63,7 +63,7 @@ def paper_style(project: Path, *, keeps_changes: bool = False) -> Iterator[bool]
     Raises:
         UserError: The project's file cannot be read.
     """
-    of_project = _of_project(project / FILE)
+    of_project = _of_project(project / SETTINGS_FILE)
     names = [name for name in mpl.rcParamsDefault if name not in OF_THE_PROCESS]
     defaults = {name: mpl.rcParamsDefault[name] for name in names}
     changes = {name: mpl.rcParams[name] for name in names if mpl.rcParams[name] != defaults[name]}
@@ -78,6 +78,6 @@ def _of_project(file: Path) -> dict[Any, Any]:
         settings = mpl.rc_params_from_file(file, fail_on_error=True, use_default_template=False)
     except (OSError, ValueError) as error:
         raise UserError(
-            f"{FILE} cannot be read: {error}. Correct it, and save it as UTF-8"
+            f"{SETTINGS_FILE} cannot be read: {error}. Correct it, and save it as UTF-8"
         ) from error
     return {name: settings[name] for name in settings if name not in OF_THE_PROCESS}

@@ -283,3 +283,19 @@ def test_wrong_titles_are_reported_before_the_runs_if_they_can_be():
 def test_form_cannot_name_a_function():
     with pytest.raises(ConfigurationError, match="a form cannot name a function"):
         refuse_untrusted(*compose_study(["figures.a=figures.py:limit"]))
+
+
+def test_edited_function_repeats_no_run_of_a_model_that_may_read_any_file(tmp_path):
+    study = """
+        model: "sh model.sh {a}"
+        experiment: {name: shell, replicates: 1}
+        points: {grid: ["parameters.a=1,2"]}
+        figures: {f: "draw.py:f"}
+    """
+    with chdir(tmp_path):
+        write({"model.sh": 'echo "y: $1"', "conf/study/s.yaml": study, "draw.py": "f = 1"})
+        assert "(0 reused)" in run("output.plots=false").out
+        write({"draw.py": "f = 2", "matplotlibrc": "font.size: 9"})
+        assert "(2 reused)" in run("output.plots=false").out
+        write({"other.py": "f = 2"})
+        assert "its runs differ in code or data" in run("output.plots=false").out

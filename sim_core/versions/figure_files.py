@@ -1,0 +1,36 @@
+"""Find the files that only draw a project's figures, so that editing them repeats no run.
+
+If the files that a run opens cannot be observed, as for an R script, every usual file of the project counts
+(`freeze.py`). The functions that the studies name under `figures`, and `matplotlibrc`, are therefore no usual
+files. Like a document, they count only if the model names, imports or opens them.
+
+All studies of the project are read, and not only the command's. Otherwise two studies of one model would have
+different versions, and could not share their runs.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import yaml  # type: ignore[import-untyped]
+
+from quorumlab.sim_core.config.figures import FUNCTION, SECTION, SETTINGS_FILE
+from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.versions.mentions import absolute
+
+
+def figure_files(start: Path) -> set[Path]:
+    """Return the files of the figures that the studies of a working folder name."""
+    files = set()
+    for study in (start / "conf" / "study").rglob("*.yaml"):
+        try:
+            stream = open_yaml(study)
+            content = yaml.safe_load(stream) if SECTION in stream.getvalue() else None
+        except (OSError, ValueError, yaml.YAMLError):  # a command that uses this study says so
+            continue
+        figures = content.get(SECTION) if isinstance(content, dict) else None
+        if isinstance(figures, dict):
+            functions = (FUNCTION.fullmatch(str(figure)) for figure in figures.values())
+            files |= {absolute(found["file"], start) for found in functions if found}
+            files.add(start / SETTINGS_FILE)
+    return files
