@@ -149,7 +149,7 @@ def _draw_table(
         before = set(axes.get_children())
         rows = panels.rows_in(slot, table, table.rows)
         if shades is not None:
-            draw_map(axes, table, rows, shades, size)
+            draw_map(axes, looks, rows, shades, size)
         else:
             panel = _panel(axes, looks, size[0])
             runs = table.run_rows

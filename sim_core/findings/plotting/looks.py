@@ -8,6 +8,7 @@ dash, the entries take the markers, or the hatches of bars.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -16,7 +17,7 @@ import matplotlib as mpl
 import numpy as np
 import pandas as pd
 from matplotlib.cm import ScalarMappable
-from matplotlib.colors import ListedColormap
+from matplotlib.colors import ListedColormap, to_rgb
 
 from quorumlab.sim_core.findings.colours import REST, palette
 from quorumlab.sim_core.findings.figures.axes import factor_axis, has_axis
@@ -32,6 +33,9 @@ DASHES: tuple[Any, ...] = ("-", (0, (4, 1.6)), (0, (1, 1.2)), (0, (5, 1.2, 1, 1.
 MARKERS = ("o", "s", "^", "D", "v", "P", "X", "<", ">", "*", "p", "h")
 HATCHES = ("", "////", "....", "xxxx", "\\\\\\\\", "----", "||||", "++++", "oo", "**", "//", "xx")
 FILLED = ("columns", "bars", "phases", "boxes", "areas")
+OPACITY_OF_BOXES = 0.55
+ALIKE_IN_GREY = 0.048
+"""Colours whose lightness differs by less look the same in a grey print."""
 ALL_COLOURS = -1
 """In place of a colour's index, for a theory that holds for all of them."""
 
@@ -96,7 +100,21 @@ class Looks:
         levels = self._color.levels
         if self.shades is not None:
             return list(map(tuple, self.shades.to_rgba(np.array(levels, dtype=float))))
-        return _shades(len(levels)) if self._is_ordered else _distinct(len(levels))
+        # Without lines, the entries have taken the markers or the hatches. Only lightness is left.
+        needs_shades = self._has_both and not self.has_lines and len(levels) > len(_cycle())
+        return _shades(len(levels)) if self._is_ordered or needs_shades else _distinct(len(levels))
+
+    @cached_property
+    def _hatches(self) -> list[str]:
+        """The hatch of each colour, or of each entry if there is no colour. Most need none."""
+        colours = self._colours_of_entries if self._color is None else self._colours
+        opacity = OPACITY_OF_BOXES if self.table.kind == "boxes" else 1
+        places = _apart_in_grey(colours, 1, opacity) if self.shades is None else [0] * len(colours)
+        return [HATCHES[place % len(HATCHES)] for place in places]
+
+    @cached_property
+    def _dashes_of_colours(self) -> list[Any]:
+        return list(map(_dashes, _apart_in_grey(self._colours, len(DASHES))))
 
     @cached_property
     def _colours_of_entries(self) -> list[Any]:
@@ -110,7 +128,7 @@ class Looks:
         factor = self._color
         own = self.table.entries[entry]
         if factor is None:
-            hatch = HATCHES[entry // len(_cycle()) % len(HATCHES)]
+            hatch = self._hatches[entry]
             look = Look(self._colours_of_entries[entry], _dashes(entry), _marker(entry), hatch)
             return self._of_theory(look, entry)._replace(label=own.label)
         if colour == ALL_COLOURS:
@@ -136,10 +154,11 @@ class Looks:
         is_alone = self._has_both and not (is_joined or isinstance(level, str))
         label = with_heading(factor, level) if is_alone else factor.label(level)
         is_plain = self._is_ordered or self._has_both
-        dashes = "-" if is_plain else DASHES[colour % len(DASHES)]
+        dashes = "-" if is_plain else self._dashes_of_colours[colour]
         has_marker = self.shades is None and (self.has_lines or not self._has_both)
         marker = _marker(colour) if has_marker else "o"
-        return Look(self._colours[colour], dashes, marker, "", label)
+        hatch = "" if self._has_both else self._hatches[colour]
+        return Look(self._colours[colour], dashes, marker, hatch, label)
 
     def _of_entry(self, entry: int) -> Look:
         marker = None if self.has_lines else _marker(entry)
@@ -185,6 +204,28 @@ def _distinct(n: int) -> list[Any]:
 def _shades(n: int) -> list[Any]:
     """Return shades from dark to light. The lightest could not be seen on paper, and is left out."""
     return list(map(tuple, mpl.colormaps[mpl.rcParams["image.cmap"]](np.linspace(0.03, 0.86, n))))
+
+
+def lightness_of(colour: Any) -> float:
+    """Return a colour's shade in a grey print, from 0 for black to 1 for white."""
+    return float(np.dot(to_rgb(colour), [0.299, 0.587, 0.114]))
+
+
+def _apart_in_grey(colours: Sequence[Any], n_usual: int, opacity: float = 1) -> list[int]:
+    """Return the index of a style for each colour. Colours that are alike in grey get different ones.
+
+    The first `n_usual` styles take turns, and the others serve only where these are not enough.
+
+    >>> _apart_in_grey(["black", "white", "#020202", "grey"], 1)
+    [0, 0, 1, 0]
+    """
+    shades = opacity * np.array(list(map(lightness_of, colours)))
+    found: list[int] = []
+    for place, shade in enumerate(shades):
+        taken = {found[k] for k in np.flatnonzero(abs(shades[:place] - shade) < ALIKE_IN_GREY)}
+        choices = (place % n_usual, *range(len(taken) + 1))
+        found.append(next(style for style in choices if style not in taken))
+    return found
 
 
 def _dashes(place: int) -> Any:

@@ -19,7 +19,7 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.axes import has_axis, number_axis
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.plotting.looks import NEUTRAL, Looks
-from quorumlab.sim_core.findings.plotting.marks import MOST_AS_VECTORS
+from quorumlab.sim_core.findings.plotting.marks import MOST_AS_VECTORS, fill_of
 from quorumlab.sim_core.findings.plotting.scales import norm_of, place_names, place_numbers
 
 NARROWEST = 0.5
@@ -37,12 +37,13 @@ def shades_of(table: FigureTable, looks: Looks) -> ScalarMappable:
 
 def draw_map(
     axes: Axes,
-    table: FigureTable,
+    looks: Looks,
     rows: pd.DataFrame,
     shades: ScalarMappable,
     size: tuple[float, float],
 ) -> None:
     """Draw some rows of a table on axes that have about this size in inches."""
+    table = looks.table
     found = table.arrangement
     assert found.x is not None
     assert found.color is not None
@@ -53,6 +54,14 @@ def draw_map(
     values = np.full((len(y), len(x)), np.nan)
     numbers = rows["value"] if table.kind == "map" else rows["entry"]
     values[down, across] = numbers.where(rows["value"].notna())
+    for entry in range(len(table.entries) if table.kind == "phases" else 0):
+        look = looks.of(0, entry)
+        is_own = values == entry
+        if look.hatch and is_own.any():  # a mesh cannot be hatched
+            style = fill_of(look) | {"cmap": shades.cmap, "norm": shades.norm}
+            del style["facecolor"]
+            axes.pcolor(x_edges, y_edges, np.where(is_own, values, np.nan), **style)
+            values = np.where(is_own, np.nan, values)
     # Without edges in their own colour, viewers of PDF show white lines between the cells.
     edges = {"edgecolors": "face", "linewidth": 0.2, "rasterized": values.size > MOST_AS_VECTORS}
     axes.pcolormesh(x_edges, y_edges, values, cmap=shades.cmap, norm=shades.norm, **edges)

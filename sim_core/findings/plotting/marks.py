@@ -15,7 +15,14 @@ from matplotlib.colors import to_rgba
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.plotting.lettering import lettered
-from quorumlab.sim_core.findings.plotting.looks import ALL_COLOURS, NEUTRAL, Look, Looks
+from quorumlab.sim_core.findings.plotting.looks import (
+    ALL_COLOURS,
+    NEUTRAL,
+    OPACITY_OF_BOXES,
+    Look,
+    Looks,
+    lightness_of,
+)
 
 MOST_ERROR_BARS = 15
 """A curve over more values has a band."""
@@ -268,7 +275,7 @@ def _ecdf(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
 
 def fill_of(look: Look) -> dict[str, Any]:
     """Return the properties of an area. A dark one gets light hatches."""
-    is_dark = np.dot(to_rgba(look.color)[:3], [0.3, 0.59, 0.11]) < 0.35
+    is_dark = lightness_of(look.color) < 0.35
     edge = "white" if is_dark else "black"
     return {"facecolor": look.color, "hatch": look.hatch or None, "edgecolor": edge, "linewidth": 0}
 
@@ -298,7 +305,8 @@ def _areas(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
 
 def box_of(look: Look) -> dict[str, Any]:
     """Return the properties of a box. It is light enough for a black median, and a flat one has its edge."""
-    return {"facecolor": to_rgba(look.color, 0.55), "edgecolor": look.color, "linewidth": THIN}
+    fill = {"facecolor": to_rgba(look.color, OPACITY_OF_BOXES), "hatch": look.hatch or None}
+    return fill | {"edgecolor": look.color, "linewidth": THIN}
 
 
 def _boxes(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
