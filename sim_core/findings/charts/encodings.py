@@ -104,13 +104,20 @@ class Encodings:
                 if name[0] != "p" or axis in found.panels:
                     columns[name] = np.array(own, dtype=None if name[0] == "c" else object)[codes]
         if found.color is not None and len(found.colors) > 1:
-            columns[JOINED] = np.array(texts_of(found.color), object)[found.color_codes[cells]]
+            columns[JOINED] = np.array(self._joined_colours, object)[found.color_codes[cells]]
         colours = np.where(rows["is_neutral"], found.color_codes.max(), found.color_codes[cells])
         columns[CURVE] = colours * len(table.entries) + entries
         columns[ENTRY] = np.array(self.entries, dtype=object)[entries]
         columns["is_theory"] = np.array([entry.is_theory for entry in table.entries])[entries]
         numbers = rows.drop(columns=["cell", "entry", "is_pooled"]).rename(columns=FIELDS)
         return pd.DataFrame(columns).infer_objects().join(numbers)
+
+    @cached_property
+    def _joined_colours(self) -> list[str]:
+        """The words for the colours of several factors. They are made of titles, which may have formulas."""
+        color = self.table.arrangement.color
+        assert color is not None
+        return list(map(as_plain, texts_of(color)))
 
     def _of_estimates(self) -> pd.DataFrame:
         table = self.table
@@ -237,7 +244,7 @@ class Encodings:
         if self.colours is None and len(found.colors) == 1:
             styles = self.factors[found.colors[0]]
         elif self.colours is None and found.color is not None:
-            styles = named_colours(texts_of(found.color), JOINED, as_plain(found.color.heading))
+            styles = named_colours(self._joined_colours, JOINED, as_plain(found.color.heading))
         n_entries = len(self.entries)
         if n_entries == 1 or self.table.kind == "phases":
             return styles | {"shape": ONE_SHAPE}
