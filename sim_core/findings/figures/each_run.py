@@ -145,6 +145,8 @@ def _with_rows(
     found = subject.arrangement
     runs = runs.sort_values(["entry", "cell", "replicate"], kind="stable", ignore_index=True)
     runs = runs.assign(is_pooled=False, low=np.nan, high=np.nan, runs=1)
+    if "x" in runs:
+        runs = runs.assign(x_low=np.nan, x_high=np.nan)
     labels = set(subject.labels)
     sizes = Counter(run.label for run in subject.source.finished if run.label in labels)
     n_failed = sum(run.label in labels for run in subject.source.runs) - sizes.total()
