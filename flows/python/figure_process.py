@@ -38,6 +38,14 @@ from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.report.figure_functions import Drawn, Request
 
 SLOW_LIBRARIES = ("seaborn", "altair")
+NEEDED_LATER = (
+    *("matplotlib.pyplot", "pyarrow.parquet", "scipy.stats"),
+    "quorumlab.sim_core.analysis.plain_tables",
+    "quorumlab.sim_core.analysis.stored_outcomes",
+    "quorumlab.sim_core.findings.figures.tabulate",
+    "quorumlab.sim_core.user_models.model",
+)
+"""What loading and drawing results would import on first use. That takes longer than the drawing."""
 MAX_FRAMES = 8
 PACKAGE = Path(__file__).parents[2]
 
@@ -46,7 +54,7 @@ def main() -> None:
     """Import the libraries, wait for a request, and draw its figures."""
     driver, libraries = from_parent()
     mpl.use("agg")  # `plt.show()` must open no window
-    for name in ("matplotlib.pyplot", "matplotlib.backends.backend_pdf", *libraries):
+    for name in (*NEEDED_LATER, *libraries):
         import_module(name)
     with paper_style(Path(os.devnull)):  # the first picture loads fonts and parsers
         figure = Figure()

@@ -8,7 +8,8 @@ A chart passes through three forms, so that each output pays only for what it ne
 3. A `theme.Picture` is the drawn SVG. Its files are SVG, PNG and PDF (`drawing`, `metadata`).
 
 A figure over factors or over time gets its numbers as a table from `findings/figures`, and `of_table` places
-its rows, with the encodings of `view_parts`. For an experiment that describes no figures, these modules
+its rows, with `encodings`, `layers` and `view_parts`. The files of a study's own figures come from
+`findings/plotting` instead. For an experiment that describes no figures, these modules
 choose them: `views` and `factors` (a metric over factors), `outcomes` (a sweep's first figure) and
 `time_courses`. The other charts show results of the analysis: `points` (means, differences and rankings),
 `tradeoffs`, `uncertainty` and `agents`. `assembly` turns templates into charts, `theme` has the colours, and

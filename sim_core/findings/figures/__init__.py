@@ -1,6 +1,6 @@
 """Turn results and the description of a figure into a table with a row for each mark.
 
-All arithmetic of a figure happens here. The code that draws it (`charts/of_table.py`) only places the rows,
+All arithmetic of a figure happens here. The code that draws it (`plotting/` and `charts/`) only places the rows,
 so a picture cannot differ from its CSV file, and nothing here knows a library for drawing. The same tables
 serve a study's `figures`, `quorumlab plot`, `Results.plot`, the default charts over factors and over time,
 and the dashboard.
@@ -25,7 +25,9 @@ The order of events
 2. `values` resolves the entries.
 3. `point_means` or `point_courses` computes the numbers of each cell, and `marks` averages cells into marks.
    The module of the kind makes the rows: `over_factors`, `over_steps`, `over_outcome` or `distributions`.
-4. `axes` chooses scales and ticks. The result is a `table.FigureTable`.
+   `each_run` adds the rows of single runs.
+4. `axes` chooses scales and ticks, and `wording` the words. The result is a `table.FigureTable`, from which
+   `captions` makes the caption.
 
 For example, `{x: dose, y: cases, relative_to: {dose: 0}}` for a sweep of `dose` and `size` divides the mean
 of each cell by the mean at dose 0 and the same size, and averages these ratios over the sizes:

@@ -3,6 +3,7 @@
 The model has no noise in its means: the wait is `6 * rate / doctors` plus -1, 0 or 1, by the seed.
 """
 
+import base64
 import json
 import re
 from contextlib import chdir
@@ -14,6 +15,7 @@ import pandas as pd
 import pytest
 from matplotlib import pyplot as plt
 from matplotlib.figure import Figure
+from prefect.client.orchestration import get_client
 from pypdf import PdfReader
 
 import quorumlab
@@ -299,3 +301,17 @@ def test_edited_function_repeats_no_run_of_a_model_that_may_read_any_file(tmp_pa
         assert "(2 reused)" in run("output.plots=false").out
         write({"other.py": "f = 2"})
         assert "its runs differ in code or data" in run("output.plots=false").out
+
+
+@pytest.mark.usefixtures("prefect_here")
+def test_function_appears_in_prefect_and_mlflow():
+    services = ("experiment.name=shown", "orchestrator=prefect", "tracking=mlflow_local")
+    done = run(*services, "~figures.jittered")
+    assert done.code == 0, done.out
+    picture = Path("workspace/experiments/shown/plots/limit.png").read_bytes()
+    with get_client(sync_client=True) as client:
+        artifacts = [str(each.data) for each in client.read_artifacts()]
+    shown = f"{base64.b64encode(picture).decode()})\n\nWaits, and the \\<limit>."
+    assert any(shown in text for text in artifacts)
+    logged = [path for path in Path("workspace").rglob("limit.png") if "artifacts" in path.parts]
+    assert [path.read_bytes() for path in logged] == [picture]
