@@ -162,6 +162,10 @@ def _draw_table(
         setattr(axes, DESCRIBED, [*getattr(axes, DESCRIBED, ()), Described(table, new)])
     if shades is None:
         _set_limits(every[0], table)
+        scales.drop_close_ticks(every[0].yaxis, size[1])
+    if table.arrangement.x is None:
+        scales.drop_close_ticks(every[0].xaxis, size[0])
+    scales.keep_numbers_apart(every[0].xaxis, size[0])
     height = size[1] * len({slot.row for slot in slots})
     if table.kind == "map" and shades is not None:
         _add_colour_bar(figure, every, shades, table.y_axis, height)
@@ -216,7 +220,7 @@ def _add_colour_bar(
 ) -> None:
     options: dict[str, Any] = {"pad": 0.03, "aspect": 11 * max(1.5, inches)}
     bar = figure.colorbar(shades, ax=list(every), **options)
-    bar.set_label(lettered(axis.full_name, characters_in(inches + 0.3, "axes.labelsize")))
+    bar.set_label(lettered(axis.full_name, characters_in(inches - 0.3, "axes.labelsize")))
     bar.outline.set_linewidth(mpl.rcParams["axes.linewidth"])
     scales.set_ticks(bar.ax.yaxis, axis)
     _keep_fonts(bar.ax)

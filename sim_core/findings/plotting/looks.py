@@ -2,8 +2,8 @@
 
 Curves must differ in a grey print too. So whatever colours a curve also gives it a marker, and dashes if
 its values have no order. Numbers get shades from dark to light. If a figure has both a colour and several
-entries of `y`, the colour keeps the markers, and the entries take the dashes. Where there are no lines to
-dash, the entries take the markers, or the hatches of bars.
+entries of `y`, the colour keeps the markers, and the entries take the dashes. Where some marks have no
+line, the entries take the markers, or the hatches of bars.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ import pandas as pd
 from matplotlib.cm import ScalarMappable
 from matplotlib.colors import ListedColormap, to_rgb
 
+from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.colours import REST, palette
 from quorumlab.sim_core.findings.figures.axes import factor_axis, has_axis
 from quorumlab.sim_core.findings.figures.table import FigureTable
@@ -82,6 +83,29 @@ class Looks:
     def _has_both(self) -> bool:
         return self._color is not None and len(self.table.entries) > 1
 
+    @cached_property
+    def _entries_with_lone_dots(self) -> set[int]:
+        """The entries with a value that no line over a factor reaches."""
+        table = self.table
+        if table.kind != "curves" or not self.has_lines:
+            return set()
+        found = table.arrangement
+        rows = table.rows
+        of_panels = found.layout.codes[rows["cell"]][:, list(found.panels)].T
+        curves = rows.groupby([self.colour_of(rows), rows["entry"].to_numpy(), *of_panels])
+        lone = (own for _, own in curves if without_neighbour(own["value"].to_numpy()).any())
+        return {int(own["entry"].iloc[0]) for own in lone}
+
+    @property
+    def _entries_need_markers(self) -> bool:
+        """Whether some marks have no line, whose dashes would tell their entry."""
+        has_dots_of_runs = self.table.run_rows is not None and self.table.kind != "courses"
+        return not self.has_lines or has_dots_of_runs or bool(self._entries_with_lone_dots)
+
+    def _is_only_a_line(self, entry: int) -> bool:
+        is_theory = self.table.entries[entry].is_theory
+        return is_theory and self.has_lines and entry not in self._entries_with_lone_dots
+
     @property
     def _is_ordered(self) -> bool:
         return self._color is not None and self._color.is_number and len(self._color.levels) > 2
@@ -100,8 +124,8 @@ class Looks:
         levels = self._color.levels
         if self.shades is not None:
             return list(map(tuple, self.shades.to_rgba(np.array(levels, dtype=float))))
-        # Without lines, the entries have taken the markers or the hatches. Only lightness is left.
-        needs_shades = self._has_both and not self.has_lines and len(levels) > len(_cycle())
+        # If the entries have taken the markers or the hatches, only lightness is left.
+        needs_shades = len(levels) > len(_cycle()) and self._has_both and self._entries_need_markers
         return _shades(len(levels)) if self._is_ordered or needs_shades else _distinct(len(levels))
 
     @cached_property
@@ -137,15 +161,14 @@ class Looks:
         if not self._has_both:
             return look
         of_entry = self._of_entry(entry)
-        marker = look.marker if self.has_lines else of_entry.marker
+        marker = of_entry.marker if self._entries_need_markers else look.marker
         both = Look(
             look.color, of_entry.dashes, marker, of_entry.hatch, f"{look.label}, {own.label}"
         )
         return self._of_theory(both, entry)
 
     def _of_theory(self, look: Look, entry: int) -> Look:
-        is_line = self.table.entries[entry].is_theory and self.has_lines
-        return look._replace(marker=None) if is_line else look
+        return look._replace(marker=None) if self._is_only_a_line(entry) else look
 
     def _of_colour(self, colour: int) -> Look:
         factor = self._color
@@ -155,13 +178,14 @@ class Looks:
         label = with_heading(factor, level) if is_alone else factor.label(level)
         is_plain = self._is_ordered or self._has_both
         dashes = "-" if is_plain else self._dashes_of_colours[colour]
-        has_marker = self.shades is None and (self.has_lines or not self._has_both)
+        has_marker = self.shades is None and not (self._has_both and self._entries_need_markers)
         marker = _marker(colour) if has_marker else "o"
         hatch = "" if self._has_both else self._hatches[colour]
         return Look(self._colours[colour], dashes, marker, hatch, label)
 
     def _of_entry(self, entry: int) -> Look:
-        marker = None if self.has_lines else _marker(entry)
+        has_marker = self._entries_need_markers and not self._is_only_a_line(entry)
+        marker = _marker(entry) if has_marker else None
         label = self.table.entries[entry].label
         return Look(NEUTRAL, _dashes(entry), marker, HATCHES[entry % len(HATCHES)], label)
 
@@ -204,6 +228,12 @@ def _distinct(n: int) -> list[Any]:
 def _shades(n: int) -> list[Any]:
     """Return shades from dark to light. The lightest could not be seen on paper, and is left out."""
     return list(map(tuple, mpl.colormaps[mpl.rcParams["image.cmap"]](np.linspace(0.03, 0.86, n))))
+
+
+def without_neighbour(values: Values) -> np.typing.NDArray[np.bool_]:
+    """Return whether each value has no neighbour, so that no line or band reaches it."""
+    has_value = np.pad(~np.isnan(values), 1)
+    return np.asarray(has_value[1:-1] & ~has_value[:-2] & ~has_value[2:])
 
 
 def lightness_of(colour: Any) -> float:

@@ -22,6 +22,7 @@ from quorumlab.sim_core.findings.plotting.looks import (
     Look,
     Looks,
     lightness_of,
+    without_neighbour,
 )
 
 MOST_ERROR_BARS = 15
@@ -138,7 +139,7 @@ class Panel:
         style = {"color": look.color, "linestyle": look.dashes, "linewidth": THIN}
         style |= {"alpha": opacity / 2 if self._has_estimates else opacity, **_steps(self.table)}
         for _, own in lines:
-            lone = _lone(own["value"].to_numpy())
+            lone = without_neighbour(own["value"].to_numpy())
             markers = {"marker": ".", "markevery": lone.tolist()} if lone.any() else {}
             self.axes.plot(own["place"], own["value"], label=_label(label), **style, **markers)
             label = "_run"
@@ -162,12 +163,6 @@ def _steps(table: FigureTable) -> dict[str, Any]:
     return {"drawstyle": "steps-post"} if table.clock or table.kind == "ecdf" else {}
 
 
-def _lone(values: Values) -> np.typing.NDArray[np.bool_]:
-    """Return whether each value has no neighbour, so that no line or band reaches it."""
-    has_value = np.pad(~np.isnan(values), 1)
-    return np.asarray(has_value[1:-1] & ~has_value[:-2] & ~has_value[2:])
-
-
 def _dots(axes: Axes, x: Any, y: Any, look: Look, size: float | None, opacity: float = 1) -> None:
     style = {"marker": look.marker or "o", "markersize": size, "markeredgewidth": 0}
     style |= {"color": look.color, "alpha": opacity, "rasterized": len(x) > MOST_AS_VECTORS}
@@ -176,7 +171,7 @@ def _dots(axes: Axes, x: Any, y: Any, look: Look, size: float | None, opacity: f
 
 def _line(panel: Panel, x: Any, y: Any, look: Look, *, every: Any = None) -> None:
     """Draw a line, with a marker at `every` place, and in any case where a value stands alone."""
-    lone = _lone(np.asarray(y, dtype=float))
+    lone = without_neighbour(np.asarray(y, dtype=float))
     marker = look.marker if panel.looks.has_markers else None
     if lone.any() and (marker is None or every is not None):
         marker = marker or "."
@@ -198,7 +193,7 @@ def _band(panel: Panel, x: Values, low: Values, high: Values, colour: Any) -> No
     if not np.isnan(low).all():
         step = "post" if panel.table.clock else None
         panel.axes.fill_between(x, low, high, step=step, color=colour, alpha=opacity, linewidth=0)
-    lone = _lone(low)
+    lone = without_neighbour(low)
     _error_bars(panel.axes, x[lone], low[lone], high[lone], colour)
 
 
@@ -211,7 +206,7 @@ def _curves(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
         runs = np.concatenate([np.array(own, dtype=float) for own in rows["single_runs"]])
         beside = 0.15 if panel.has_names else 0
         opacity = 0.8 if table.shows_groups else 0.3
-        dots = look._replace(label="_runs", marker="o")
+        dots = look._replace(label="_runs")
         _dots(panel.axes, np.repeat(x, sizes) + beside, runs, dots, size=2, opacity=opacity)
     if table.shows_intervals:
         low, high = panel.ends(rows)
@@ -221,7 +216,8 @@ def _curves(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
             _error_bars(panel.axes, x, low, high, look.color)
     if panel.looks.has_lines:
         stride = -(-len(rows) // 10) if len(rows) > MOST_MARKERS else None
-        _line(panel, x, rows["value"], look, every=stride)
+        is_theory = table.entries[curve.entry].is_theory
+        _line(panel, x, rows["value"], look, every=[] if is_theory else stride)
     else:
         _dots(panel.axes, x, rows["value"], look, size=5)
 

@@ -18,6 +18,8 @@ from quorumlab.sim_core.findings.plotting.style import COLUMN, PAGE_WIDTH
 MAPS = ("map", "phases")
 MARGIN = 0.55
 """About the inches that the ticks and the title of an axis take."""
+GAP = 0.2
+"""About the inches between two panels."""
 
 
 class Slot(NamedTuple):
@@ -86,7 +88,14 @@ def label(
 ) -> None:
     """Give a panel its heading. Of the `others`, which share its axes, only the outer ones get titles."""
     found = table.arrangement
-    wide, high = (characters_in(inches + 0.3, "axes.labelsize") for inches in size)
+    grid = axes.get_gridspec()
+    is_slanted = axes.xaxis.majorTicks[0].label1.get_rotation() != 0
+    size = size[0], size[1] - (MARGIN if is_slanted else 0)
+    counts = (1, 1) if grid is None else (grid.ncols, grid.nrows)
+    wide, high = (  # a title may reach beyond its panel only if that has no neighbour
+        characters_in(inches + (0.3 if count == 1 else 0), "axes.labelsize")
+        for inches, count in zip(size, counts, strict=True)
+    )
     is_lowest = not any(o.column == slot.column and o.row > slot.row for o in others)
     is_leftmost = not any(o.row == slot.row and o.column < slot.column for o in others)
     if is_lowest:
@@ -108,8 +117,8 @@ def label(
     headings = [with_heading(f, f.levels[k]) for f, k in zip(factors, slot.levels, strict=True)]
     is_grid = len(headings) == 2
     if headings and not (is_grid and any(o.row < slot.row for o in others)):
-        axes.set_title(lettered(headings[0], characters_in(size[0], "axes.titlesize")))
+        axes.set_title(lettered(headings[0], characters_in(size[0] - GAP, "axes.titlesize")))
     if is_grid and not any(o.column > slot.column for o in others):
         beside = {"xycoords": "axes fraction", "xytext": (4, 0), "textcoords": "offset points"}
-        words = lettered(headings[1], characters_in(size[1]))
+        words = lettered(headings[1], characters_in(size[1] - GAP))
         axes.annotate(words, (1, 0.5), rotation=-90, ha="left", va="center", ma="center", **beside)

@@ -72,6 +72,9 @@ def place_numbers(axes: Axes, name: str, factor: Factor, axis: Axis, inches: flo
     if factor.titles_of_values or has_room:
         drawn.set_ticks(levels, [lettered(_with_minus(label)) for label in labels])
         drawn.set_minor_locator(ticker.NullLocator())
+        width = characters_in(narrowest * inches, "xtick.labelsize") - 1
+        if name == "x" and max(len(as_plain(label)) for label in labels) > width and not has_room:
+            _slant(drawn, width)
     elif axis.scale == "linear" and (levels == levels.round()).all():
         use_whole_ticks(drawn)
     return levels
@@ -93,20 +96,57 @@ def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
     longest = max(len(word) for label in labels for word in as_plain(label).split(" "))
     room = characters_in(inches, f"{name}tick.labelsize")
     stride = 1
+    are_numbers = factor.is_number and not factor.titles_of_values
     if factor.is_number:
         labels = list(map(_with_minus, labels))
+    if are_numbers:
         stride = math.ceil(len(labels) * (longest + 1 if name == "x" else 3) / max(1, room))
     width = room * stride // len(labels) - 1
-    is_slanted = name == "x" and longest > width and not factor.is_number
+    is_slanted = name == "x" and longest > width and not are_numbers
     most = max(width, longest) if name == "x" and not is_slanted else 24
     drawn.set_ticks(places[::stride], _in_lines(labels[::stride], most))
     if is_slanted:
-        is_upright = width < 2
-        for label in drawn.get_ticklabels():
-            label.set(rotation=90 if is_upright else SLANT, rotation_mode="anchor", ha="right")
-            label.set(va="center" if is_upright else "top")
+        _slant(drawn, width)
     getattr(axes, f"set_{name}lim")(-0.5, len(places) - 0.5)
     return places
+
+
+def _slant(drawn: DrawnAxis, width: int) -> None:
+    """Turn the labels below an axis, each of which has room for so many characters."""
+    is_upright = width < 2
+    for label in drawn.get_ticklabels():
+        label.set(rotation=90 if is_upright else SLANT, rotation_mode="anchor", ha="right")
+        label.set(va="center" if is_upright else "top")
+
+
+def keep_numbers_apart(drawn: DrawnAxis, inches: float) -> None:
+    """Give a linear axis fewer ticks if its numbers are long. Matplotlib expects four digits at most."""
+    locator = drawn.get_major_locator()
+    if not isinstance(locator, ticker.MaxNLocator):
+        return
+    labels = drawn.get_major_formatter().format_ticks(list(locator()))
+    longest = max((len(as_plain(label)) for label in labels), default=0)
+    if longest > 4:
+        room = characters_in(inches, "xtick.labelsize")
+        locator.set_params(nbins=max(2, room // (longest + 3)))
+
+
+def drop_close_ticks(drawn: DrawnAxis, inches: float) -> None:
+    """Remove the ticks of a logarithmic axis whose labels would touch. Call this once it has its limits."""
+    if drawn.get_scale() == "linear" or not isinstance(
+        drawn.get_major_locator(), ticker.FixedLocator
+    ):
+        return
+    ticks = drawn.get_majorticklocs()
+    scaled = drawn.get_transform().transform
+    room = characters_in(inches, "xtick.labelsize") / np.ptp(scaled(drawn.get_view_interval()))
+    needed = 1 + max(len(_plain_number(tick)) for tick in ticks) if drawn.axis_name == "x" else 2.2
+    kept: list[float] = []
+    for tick in sorted(ticks, key=abs):
+        if all(room * np.ptp(scaled([tick, other])) >= needed for other in kept):
+            kept.append(tick)
+    if 1 < len(kept) < len(ticks):
+        drawn.set_major_locator(ticker.FixedLocator(sorted(kept)))
 
 
 def _in_lines(labels: Sequence[str], most: int) -> list[str]:
