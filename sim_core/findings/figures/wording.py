@@ -185,7 +185,8 @@ def _titled_entries(entries: Sequence[Entry], words: Words, axis: Axis) -> tuple
             title = given.get(f"{group}={entry.words}", given.get(entry.words, entry.words))
         elif title is None:
             title = in_words(entry.words) if entry.is_theory else words.result(entry.name)
-        titles.append(title.removesuffix(on_axis[0]) if on_axis else title)
+        has_unit = title != in_words(entry.name)  # the end of `a / (b + 1)` is none
+        titles.append(title.removesuffix(on_axis[0]) if on_axis and has_unit else title)
     counts = Counter(titles)
     return tuple(
         entry._replace(title=title if counts[title] == 1 else f"{title} ({entry.words})")
