@@ -85,6 +85,7 @@ class Encodings:
             return parts[0]
         runs = self._fields(table.run_rows).drop(columns=["low", "high"])
         runs["line"] = runs.groupby([CURVE, "label", "replicate"]).ngroup()
+        runs["lone"] = runs[ENTRY]
         if STEP in runs:
             runs[STEP] = runs.pop("place")
         runs["runs"] = pd.Series([list[float]()] * len(runs), dtype=object)
@@ -140,7 +141,8 @@ class Encodings:
         if self.table.kind != "curves" or self.template != "curves":
             return {}
         is_alone = self._is_alone(data, "mean")
-        needs_shapes = self.has_only_dashes and bool(is_alone.any())
+        has_lone_dots = bool(is_alone.any()) or self.table.run_rows is not None
+        needs_shapes = self.has_only_dashes and has_lone_dots
         return {"has_own_dot": is_alone.where(data["is_theory"], needs_shapes)}
 
     @property

@@ -89,16 +89,21 @@ def _lone_values(placed: Encodings) -> list[Spec]:
     dots: Spec = {"x": x, "y": number_encoding("mean", table.y_axis)}
     transform = [{"filter": "datum.has_own_dot"}]
     if placed.has_only_dashes:
-        key = DOTS | {"values": placed.entries}
-        # With the same field or order as the dashes, the two keys would be merged.
-        scale = {"domain": placed.entries[::-1], "range": shapes(len(placed.entries))[::-1]}
-        dots["shape"] = placed.by_entry([], key) | {"field": "lone", "scale": scale}
+        dots["shape"] = _shapes_beside_dashes(placed)
     mark = {"type": "point", "filled": True, "size": 45, "opacity": 1}
     dots["tooltip"] = [*placed.tooltip, *value_tooltip("")]
     return [
         layer(mark, *transform, IS_COLOURED, color=placed.styles["color"], **dots),
         layer(mark, *transform, IS_NEUTRAL, color={"value": GREY}, **dots),
     ]
+
+
+def _shapes_beside_dashes(placed: Encodings) -> Spec:
+    """Return the shapes of the entries, with a key of their own."""
+    key = DOTS | {"values": placed.entries}
+    # With the same field or order as the dashes, the two keys would be merged.
+    scale = {"domain": placed.entries[::-1], "range": shapes(len(placed.entries))[::-1]}
+    return placed.by_entry([], key) | {"field": "lone", "scale": scale}
 
 
 def value_parts(axis: Axis, values: Sequence[float], *, shows_groups: bool) -> Spec:
@@ -219,7 +224,10 @@ def _single_runs(placed: Encodings) -> list[Spec]:
         own["x"] = number_encoding("x", table.x_axis)
     else:
         own |= {"x": placed.x["x"]} | ({"xOffset": styles["offset"]} if placed.template == "dots" else {})  # fmt: skip
-    return [layer(dots, is_run, shape=styles["shape"], **own)]
+    shape = styles["shape"]
+    if placed.template == "curves" and len(table.rows):  # the key of the entries shows lines
+        shape = _shapes_beside_dashes(placed) if placed.has_only_dashes else view_parts.ONE_SHAPE
+    return [layer(dots, is_run, shape=shape, **own)]
 
 
 def _areas(placed: Encodings) -> list[Spec]:

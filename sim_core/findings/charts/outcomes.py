@@ -48,7 +48,7 @@ SECOND_TITLES = {
 
 def outcomes_chart(views: Views, sweep: Sweep) -> FigureChart:
     """Return a panel for each of the outcomes that a sweep shows."""
-    factors = sweep.layout.factors
+    factors = views.layout.factors
     view = views.usual(sweep.lead.metric, sweep.axes(*sweep.responses))
     colors = [] if view.color is None else [view.color]
     apart = arrange(sweep.layout, view.x, colors).apart

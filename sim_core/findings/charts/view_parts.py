@@ -282,13 +282,14 @@ def factor_parts(
     """
     texts = texts_of(factor)
     stride = math.ceil(len(texts) / MAX_TICKS) if factor.is_number else 1
-    is_long = not factor.is_number and sum(map(len, texts)) > room
+    are_words = not factor.is_number or bool(factor.titles_of_values)
+    is_long = are_words and sum(map(len, texts)) > room
     labels = {
         "ticks": False,
         "domain": False,
         "labelAngle": -40 if is_long else 0,
         "values": texts[::stride],
-        "labelOverlap": "parity" if len(texts) > MAX_TICKS or factor.is_number else False,
+        "labelOverlap": "parity" if len(texts) > MAX_TICKS or not are_words else False,
         "labelSeparation": 5,
         "labelPadding": 5,
         "tickCount": len(texts),

@@ -71,7 +71,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
         found,
         subject.entries,
         y_axis,
-        f"{subject.heading} over {across.name}",
+        f"{subject.heading} over {subject.source.words.title_of_result(across.name, with_unit=False) or across.name}",
         subject.all_notes(words, *on_ratios),
         x_axis,
         shows_intervals=shows_intervals,
