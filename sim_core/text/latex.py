@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import unicodedata
 
 GREEK = "alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu nu xi o pi rho varsigma sigma tau upsilon phi chi psi omega"
@@ -14,6 +15,7 @@ SIGNS = {
     **{sign: f"$\\{name}$" for sign, name in zip("ΓΔΘΛΞΠΣΦΨΩ", CAPITALS.split(), strict=True)},
     **{s: f"\\{n}{{}}" for s, n in zip("ßæÆøØłŁœ£§", ["ss", "ae", "AE", "o", "O", "l", "L", "oe", "pounds", "S"], strict=True)},
     **{s: f"$\\{n}$" for s, n in zip("±×≤≥≈∞→←·µ", ["pm", "times", "le", "ge", "approx", "infty", "to", "gets", "cdot", "mu"], strict=True)},
+    **{s: f"$\\{n}$" for s, n in zip("√∑∂∇⟨⟩≠∼∝∈⋅ϵϕℓ", ["surd", "sum", "partial", "nabla", "langle", "rangle", "ne", "sim", "propto", "in", "cdot", "epsilon", "phi", "ell"], strict=True)},
     "\\": r"\textbackslash{}", "~": r"\textasciitilde{}", "^": r"\textasciicircum{}", '"': "''", "`": "{`}",
     "–": "--", "—": "---", "−": "$-$", "°": r"$^\circ$", "²": "$^2$", "³": "$^3$", "…": r"\dots{}",
     "‘": "`", "’": "'", "“": "``", "”": "''", "€": r"\texteuro{}",
@@ -36,7 +38,8 @@ def for_latex(text: str) -> str:
     >>> print(for_latex("R₀ in m⁻¹, with --seed"))
     R$_{0}$ in m$^{-}$$^{1}$, with -{}-seed
     """
-    signs = unicodedata.normalize("NFC", " ".join(text.split()))
+    # A letter and its combining accent are one character, also if Unicode has no single code for them.
+    signs = re.findall(".[\u0300-\u036f]?", unicodedata.normalize("NFC", " ".join(text.split())))
     following = [*signs[1:], ""]
     parts = []
     for sign, next_sign in zip(signs, following, strict=False):
@@ -50,6 +53,10 @@ def _sign(sign: str) -> str:
     letter, *accents = list(unicodedata.normalize("NFD", sign))
     if sign in SIGNS:
         return SIGNS[sign]
+    if len(sign) == 2 and sign[1] in ACCENTS:
+        return f"\\{ACCENTS[sign[1]]}{{{_sign(sign[0])}}}"
+    if len(sign) == 2:
+        return _sign(sign[0]) + _sign(sign[1])
     if mark := MARKS.get(unicodedata.decomposition(sign).partition(" ")[0]):
         plain = unicodedata.normalize("NFKD", sign).replace("−", "-")
         if plain.isascii():

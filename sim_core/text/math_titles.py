@@ -4,7 +4,7 @@ A title is a string that users type, and a dollar sign in it may be money. A par
 only if it stands between two dollar signs that hug it, and if Matplotlib can read it. All else is shown as
 it is, so no title can fail. Matplotlib knows only the commands that typeset, so no title can read a file.
 
-Only Matplotlib draws formulas. Pages, tables and Altair get the nearest string in Unicode:
+Only Matplotlib and the captions in LaTeX typeset formulas. Pages, tables and Altair get the nearest string in Unicode:
 
 >>> as_plain(r"Cost $\beta$ at $R_0 = 2$, from $5 to $10")
 'Cost β at R₀ = 2, from $5 to $10'
@@ -51,6 +51,21 @@ def as_plain(title: str) -> str:
     """Return a title on one line, with its formulas in Unicode."""
     parts = (_in_unicode(part) if is_formula else part for part, is_formula in _parts(title))
     return printable("".join(parts).replace("\n", " "))
+
+
+def as_latex(title: str) -> str:
+    r"""Return LaTeX that shows a title with its formulas.
+
+    >>> print(as_latex(r"Height $\tilde{h}$ at $5 % $\input{x}$"))
+    Height $\tilde{h}$ at \$5 \% \$\textbackslash{}input\{x\}\$
+    """
+    parts = []
+    for part, is_formula in _parts(title):
+        if is_formula and part.isascii() and "^^" not in part:  # TeX reads `^^5c` as a backslash
+            parts.append("$" + re.sub(r"(?<!\\)[%#&]", r"\\\g<0>", part) + "$")
+        else:  # `for_latex` would drop the spaces at the ends
+            parts.append(for_latex(f"x{_in_unicode(part) if is_formula else part}x")[1:-1])
+    return "".join(parts)
 
 
 def wrapped(title: str, width: int) -> str:

@@ -1,4 +1,4 @@
-"""Write a function for a class whose settings are assigned after construction.
+"""Write a function for a class whose settings are assigned after construction, or whose step has another name.
 
 quorumlab passes parameters only as arguments. Assigning an unknown name instead would let a
 misspelt parameter silently have no effect. So the error for `parameters.loss=0.1` with
@@ -15,7 +15,7 @@ misspelt parameter silently have no effect. So the error for `parameters.loss=0.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from keyword import iskeyword
 from textwrap import indent
 
@@ -27,7 +27,7 @@ from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSetti
 from quorumlab.sim_core.user_models.signatures import names_of
 
 ADVICE = """\
-If you assign {names} after constructing the model, a short function can do that. Adapt this code, save it as {file}, and use --model {file}:{function}{steps}
+{reason}. Adapt this code, save it as {file}, and use --model {file}:{function}{steps}
 
 {code}
 """
@@ -48,6 +48,25 @@ def attribute_advice(
     are_names = all(name.isidentifier() and not iskeyword(name) for name in unknown)
     if not are_names or set(unknown).isdisjoint(description["words"]):
         return None
+    reason = f"If you assign {listed(unknown)} after constructing the model, a short function can do that"
+    return _advice(reason, settings, description, method, unknown, is_one_step=False)
+
+
+def stepping_advice(settings: ExternalSettings, description: Description, method: str) -> str:
+    """Return a function that lets quorumlab step a class whose step has another name, such as `tick`."""
+    reason = f"If {method}() is one step, a short function can return the model to be stepped"
+    return _advice(reason, settings, description, method, [], is_one_step=True)
+
+
+def _advice(
+    reason: str,
+    settings: ExternalSettings,
+    description: Description,
+    method: str,
+    unknown: Sequence[str],
+    *,
+    is_one_step: bool,
+) -> str:
     own = description["signatures"][method or "step"]
     defaults = own["parameters"]
     needed = [name for name in names_of(own) if name in (*own["needed"], *settings.parameters)]
@@ -64,22 +83,24 @@ def attribute_advice(
         body.append(f"return {model}")
     else:
         call = f"{model}.{method}({_passed(arguments, names_of(own['of_method']))})"
-        if settings.collect.attributes or settings.collect.reporters:  # they read the model
+        if is_one_step:
+            body += [f"{model}.step = lambda: {call}", f"return {model}"]
+        elif settings.collect.attributes or settings.collect.reporters:  # they read the model
             body += [call, f"return {model}"]
         else:
             body += [f"result = {call}", f"return {model} if result is None else result"]
     lines = [
         f"from {place['module']} import {place['name']}",
         "",
-        f"def {function}(*, {', '.join(heading)}):",
+        f"def {function}({', '.join(['*', *heading] if heading else [])}):",
         *(f"    {line}" for line in body),
     ]
     steps = settings.simulation.steps if settings.simulation.steps > 1 else DEFAULT_STEPS
     return ADVICE.format(
-        names=listed(unknown),
+        reason=reason,
         file=place["file"],
         function=function,
-        steps="" if method else f" simulation.steps={steps}",
+        steps="" if method and not is_one_step else f" simulation.steps={steps}",
         code=indent("\n".join(lines), "    "),
     )
 

@@ -38,6 +38,7 @@ from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.report.methods import Methods, methods_of
 from quorumlab.tasks.report.origin import Origin, origin_of
 
@@ -113,7 +114,12 @@ def template(name: str = "report") -> Template:
     from jinja2 import Environment
 
     environment = Environment(autoescape=True, trim_blocks=True)
-    environment.filters |= {"percent": percent, "plain": plain, "digest": _digest}
+    environment.filters |= {
+        "percent": percent,
+        "plain": plain,
+        "digest": _digest,
+        "as_plain": as_plain,
+    }
     environment.policies["json.dumps_kwargs"] = {"separators": (",", ":"), "allow_nan": False}
     return environment.from_string((FOLDER / f"{name}.html.jinja").read_text("utf-8"))
 

@@ -15,6 +15,7 @@ from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
+from quorumlab.sim_core.text.math_titles import as_latex, as_plain
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
 
@@ -63,11 +64,13 @@ def write_captions(figures: Sequence[Picture], origin: str, folder: Path) -> lis
     markdown = [f"*{for_markdown(origin)}*"]
     latex = [f"% {for_latex(origin)}"]
     for figure in figures:
-        markdown.append(f"**{for_markdown(figure.name)}.** {for_markdown(figure.caption)}")
+        markdown.append(
+            f"**{for_markdown(figure.name)}.** {for_markdown(as_plain(figure.caption))}"
+        )
         lines = [
             r"\begin{figure}[htbp]\centering",
             rf"\includegraphics{{../plots/{figure.name}.pdf}}",
-            rf"\caption{{{for_latex(figure.caption)}}}",
+            rf"\caption{{{as_latex(figure.caption)}}}",
             r"\end{figure}",
         ]
         latex.append("\n".join(lines))

@@ -52,7 +52,7 @@ class StudyFigures(NamedTuple):
         from quorumlab.sim_core.findings.charts.theme import Picture
 
         return [
-            Picture(name, as_image(each, name), as_plain(each.caption))
+            Picture(name, as_image(each, name), each.caption)
             for name, each in self.drawn.items()
             if each.contents
         ]

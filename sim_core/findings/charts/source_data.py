@@ -41,7 +41,14 @@ def _cells(column: pd.Series[Any]) -> list[Any]:
     values = [None if value is pd.NA else value for value in column.tolist()]
     if column.dtype != object:
         return values
-    return [" ".join(map(str, value)) if isinstance(value, list) else value for value in values]
+    return [NumberList(value) if isinstance(value, list) else value for value in values]
+
+
+class NumberList(list[float]):
+    """Numbers in one cell. As a string, a list that begins with a minus would get a spreadsheet's apostrophe."""
+
+    def __str__(self) -> str:
+        return " ".join(map(str, self))
 
 
 def _frames(chart: Any) -> Iterator[pd.DataFrame]:

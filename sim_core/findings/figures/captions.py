@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 
 from quorumlab.sim_core.findings.figures.table import FigureTable
+
+OF_ONE_RUN = re.compile(r"^(line: )?means?; runs per point: 1(?=;|$)")
 
 
 def caption_of(tables: Sequence[FigureTable]) -> str:
@@ -14,14 +17,18 @@ def caption_of(tables: Sequence[FigureTable]) -> str:
     per point: 10."
     """
     sentences = [_what(tables)]
-    notes = [[*table.notes, *_on_scales(table)] for table in tables]
+    notes = [[*map(_without_mean_of_one, table.notes), *_on_scales(table)] for table in tables]
     shared = [note for note in notes[0] if all(note in own for own in notes)]
     sentences += shared
     for table, own in zip(tables, notes, strict=True):
         rest = [note for note in own if note not in shared]
         if rest:
-            sentences.append(f"for {_quantities(table)}: {'; '.join(rest)}")
-    return " ".join(f"{_capitalised(sentence).rstrip('.')}." for sentence in sentences)
+            sentences.append(f"for {_quantities(table).rstrip(',')}: {'; '.join(rest)}")
+    return " ".join(f"{_capitalised(sentence).rstrip('.,')}." for sentence in sentences)
+
+
+def _without_mean_of_one(note: str) -> str:
+    return OF_ONE_RUN.sub("one run of each point", note)
 
 
 def _what(tables: Sequence[FigureTable]) -> str:
@@ -39,14 +46,16 @@ def _what(tables: Sequence[FigureTable]) -> str:
     if any(across):
         words += f" against {_joined(across)}"
     if any(groups):
-        words += f", by {_joined(groups)}"
+        words = f"{words.rstrip(',')}, by {_joined(groups)}"
     panels = _joined(factors[axis].heading for axis in found.panels)
-    return f"{words}, in panels by {panels}" if panels else words
+    return f"{words.rstrip(',')}, in panels by {panels}" if panels else words
 
 
 def _quantities(table: FigureTable) -> str:
     axis = table.x_axis if table.kind == "ecdf" else table.y_axis
     assert axis is not None
+    if table.quantities and axis.is_titled and table.kind != "phases":
+        return f"{axis.name}, for {table.quantities},"
     return table.quantities or axis.full_name
 
 

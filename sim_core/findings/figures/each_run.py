@@ -77,7 +77,7 @@ def with_lines(
                 if subject.entries[place].is_theory:
                     continue
                 for cell, steps, values in _lines(subject, aligned, one, course, cells[one.label]):
-                    kept = extreme_steps(values[np.newaxis], most)
+                    kept = extreme_steps(values[np.newaxis], most, is_log="x" in subject.log)
                     notes += [THINNED] if len(kept) < len(steps) else []
                     rows = subject.rows(np.full(len(kept), cell), place)
                     replicate = one.records[0].replicate

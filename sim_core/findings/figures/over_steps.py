@@ -337,7 +337,7 @@ def _rows(
             steps = with_values(own["value"][mark], positions)
             together = numbers if is_stacked else [own]  # the layers of a stack need the same steps
             curves = np.array([each["value"][mark, steps] for each in together])
-            kept.append(steps[extreme_steps(curves, most)])
+            kept.append(steps[extreme_steps(curves, most, is_log="x" in subject.log)])
             is_thinned = is_thinned or len(kept[-1]) < len(steps)
         of_rows = np.repeat(marks, list(map(len, kept)))
         steps = np.concatenate(kept)

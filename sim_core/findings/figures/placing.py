@@ -46,9 +46,11 @@ def expect_drawable(
         figure = panels_of(with_full_names(whole, settings), settings)[0]
         x = figure.x or STEP
         is_misspelt = x != STEP and bool(similar_names(x, factor_names(settings), likeness=0.8))
+        needs_factor = figure.x is not None and figure.kind in ("box", "bar", "heatmap")
         if figure.x is None:  # the results choose x, and so decide what is averaged
             figure = figure.model_copy(update={"kind": None})
         try:
-            placed(figure, points, settings, x_is_factor=is_factor(x, settings) or is_misspelt)
+            is_over_factor = is_factor(x, settings) or is_misspelt or needs_factor
+            placed(figure, points, settings, x_is_factor=is_over_factor)
         except UserError as error:
             raise ConfigurationError(error, key=f"figures.{name}", code=error.code) from error

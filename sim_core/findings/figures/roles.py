@@ -174,6 +174,11 @@ def _expect_factors(names: Sequence[str], settings: Settings, figure: Figure) ->
     except UserError as error:
         if figure.kind == "heatmap":
             advice = "In a heat map, x and color are the two factors, and y is the result"
+        elif unknown[0] == figure.x and figure.kind in ("box", "bar"):
+            advice = (
+                f"With kind: {figure.kind}, x is a factor, and no result or formula. To show other "
+                "numbers, give its values titles"
+            )
         elif unknown[0] in ("replicate", "seed", "run"):
             advice = "For a line or a dot for each run, use kind: runs"
         elif "." in unknown[0] and not similar_names(unknown[0], factor_names(settings)):

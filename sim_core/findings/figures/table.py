@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import Any, Literal, NamedTuple
 
 import numpy as np
@@ -131,10 +132,11 @@ class FigureTable:
         """Return time courses with fewer steps, for a picture that cannot show all. See `extreme_steps`."""
         keys = ["cell"] if self.kind == "areas" else ["cell", "entry"]
         n_stacked = len(self.entries) if self.kind == "areas" else 1
-        rows = _thinned(self.rows, keys, n_stacked, most_steps, most_rows)
+        is_log = self.x_axis is not None and self.x_axis.scale != "linear"
+        rows = _thinned(self.rows, keys, n_stacked, most_steps, most_rows, is_log=is_log)
         runs = self.run_rows
         if runs is not None:
-            runs = _thinned(runs, [*keys, "replicate"], 1, most_steps, most_rows)
+            runs = _thinned(runs, [*keys, "replicate"], 1, most_steps, most_rows, is_log=is_log)
         if rows is self.rows and runs is self.run_rows:
             return self
         notes = self.notes if THINNED in self.notes else (*self.notes, THINNED)
@@ -142,7 +144,13 @@ class FigureTable:
 
 
 def _thinned(
-    rows: pd.DataFrame, keys: list[str], n_stacked: int, most_steps: int, most_rows: int
+    rows: pd.DataFrame,
+    keys: list[str],
+    n_stacked: int,
+    most_steps: int,
+    most_rows: int,
+    *,
+    is_log: bool,
 ) -> pd.DataFrame:
     groups = rows.groupby(keys, sort=False).indices
     most = steps_per_curve(len(groups) * n_stacked, most_steps, most_rows)
@@ -150,7 +158,7 @@ def _thinned(
     kept = []
     for own in groups.values():
         stacked = np.reshape(own, (n_stacked, -1))
-        kept.append(stacked[:, extreme_steps(values[stacked], most)].ravel())
+        kept.append(stacked[:, extreme_steps(values[stacked], most, is_log=is_log)].ravel())
     if sum(map(len, kept)) == len(rows):
         return rows
     return rows.iloc[np.sort(np.concatenate(kept))]
@@ -164,12 +172,13 @@ def steps_per_curve(n_curves: int, most_steps: int, most_rows: int) -> int:
     return max(FEWEST_STEPS, min(most_steps, most_rows // max(1, n_curves)))
 
 
-def extreme_steps(curves: Values, most: int) -> Codes:
+def extreme_steps(curves: Values, most: int, *, is_log: bool = False) -> Codes:
     """Return about `most` places of some curves `[n_curves, n_steps]`: the extremes of equal spans.
 
     A mean over each span would flatten a narrow peak, and every Nth step would miss it, or turn a fast
     cycle into a slow one. The lowest and the highest value of each span look like the whole curve, and
     each is the true value of a step. The ends of the curves and one place of each gap are kept too.
+    A logarithmic axis stretches the first steps, so with `is_log` each power of ten gets equally many.
 
     >>> extreme_steps(np.array([[1, 1, 9, 1, 0, 1, 1, 1, 1, 2, 1, 1.0]]), most=4).tolist()
     [0, 2, 4, 6, 9, 11]
@@ -177,6 +186,10 @@ def extreme_steps(curves: Values, most: int) -> Codes:
     n_curves, n_steps = curves.shape
     if n_steps <= most:
         return np.arange(n_steps)
+    if is_log:
+        ends = [0, *(10**power for power in range(1, math.ceil(math.log10(n_steps)))), n_steps]
+        each = most // (len(ends) - 1)
+        return np.concatenate([a + extreme_steps(curves[:, a:b], each) for a, b in pairwise(ends)])
     width = math.ceil(n_steps / max(1, most // (2 * n_curves)))
     padded = np.pad(curves, ((0, 0), (0, -n_steps % width)), mode="edge")
     spans = padded.reshape(n_curves, -1, width)

@@ -100,7 +100,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     is_over_factor = figure.x is not None and is_factor(figure.x, source.settings)
     across = [] if is_over_factor or figure.x is None else [figure.x]
     if across and figure.kind not in (None, "line", "runs"):
-        expect_known("factor", across, factor_names(source.settings))
+        is_over_factor = True  # so that `placed` refuses it
+        across = []
     arrangement, controls = placed(
         figure, source.points, source.settings, x_is_factor=is_over_factor
     )

@@ -41,7 +41,7 @@ from typing import Any
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.attribute_advice import attribute_advice
+from quorumlab.sim_core.user_models.attribute_advice import attribute_advice, stepping_advice
 from quorumlab.sim_core.user_models.binding import (
     FURTHER_PLACES,
     Binding,
@@ -102,7 +102,9 @@ def detected(
     way_out = way_out or attribute_advice(settings, description, signature, method)
     parameters = recorded(settings, signature, kind, seed_names, way_out)
     has_design = (experiment.get("design") or {}).get("kind", "none") != "none"
-    steps = _steps(settings, parameters, kind, method, has_steps=has_steps, has_design=has_design)
+    steps = _steps(
+        settings, description, parameters, kind, method, has_steps=has_steps, has_design=has_design
+    )
     is_chosen = trial or (description["form"] == "class" and not description["named_method"])
     guessed = {
         "kind": bool(is_chosen),
@@ -382,6 +384,7 @@ def _about_reading(trial: FirstLook) -> list[Doubt]:
 
 def _steps(
     settings: ExternalSettings,
+    description: Description,
     parameters: Values,
     kind: Kind,
     method: str,
@@ -393,9 +396,11 @@ def _steps(
     steps = settings.simulation.steps if has_steps else None
     if not takes_steps(kind, method):
         if steps not in (None, 1):
+            advice = "Set the length of a run through the model's own parameters"
+            if kind == "method":
+                advice += f". {stepping_advice(settings, description, method)}"
             raise ConfigurationError(
-                f"simulation.steps={steps}: {name_of(settings.program)} is not run step by step. "
-                "Set the length of a run through the model's own parameters",
+                f"simulation.steps={steps}: {name_of(settings.program)} is not run step by step. {advice}",
                 subjects=("simulation.steps",),
             )
         return 1

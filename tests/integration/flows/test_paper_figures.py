@@ -128,7 +128,9 @@ def test_picture_has_the_words_of_the_study_and_its_caption_has_the_notes():
     report = (FOLDER / "report.html").read_text()
     assert "<figcaption>Waits, and the &lt;limit&gt;.</figcaption>" in report
     assert report.count('<img class="chart"') == 3
-    assert r"\includegraphics{../plots/limit.pdf}" in (FOLDER / "paper/captions.tex").read_text()
+    latex = (FOLDER / "paper/captions.tex").read_text()
+    assert r"\includegraphics{../plots/limit.pdf}" in latex
+    assert r"at \$5 $<$b$>$ \$\{oc.env:HOME\} against Arrivals ${\lambda}$, by" in latex
 
 
 def test_pdf_fits_a_column_and_has_its_fonts():
@@ -256,6 +258,10 @@ def test_matplotlibrc_sets_size_and_fonts_and_a_change_draws_again(tmp_path):
             r"figures.a: figures.py has no function limt.*Did you mean limit\?",
         ),
         ("figures.a=none.py:limit", "figures.a: cannot read none.py"),
+        (
+            "figures.a={x: 'rate / 2', y: wait, kind: box}",
+            "x is a factor, and no result or formula",
+        ),
         ("figures.a=limit", "or a function such as figures.py:waits"),
         ("figures.waits.estimator=rms", "errorbar: range shows the values of single runs"),
     ],

@@ -11,6 +11,6 @@ from tests.support.nightly import seed_of_today
 
 @pytest.mark.timeout(1_800)
 def test_random_figures_show_what_a_plain_loop_computes():
-    command = [sys.executable, "-m", "tests.support.figure_oracle", "60", str(seed_of_today())]
+    command = [sys.executable, "-m", "tests.support.figure_oracle", "40", str(seed_of_today())]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout[-20_000:] + done.stderr

@@ -185,6 +185,26 @@ def test_function_in_the_error_assigns_the_attribute(project, tmp_path, model, s
     assert run.metrics["delivered"] == link.delivered
 
 
+def test_function_in_the_error_steps_a_method_of_another_name(project, tmp_path):
+    model = """
+        class Clock:
+            def __init__(self, speed=1):
+                self.speed = speed
+                self.hands = 0
+
+            def tick(self, extra=0):
+                self.hands += self.speed + extra
+    """
+    write({"clock.py": model})
+    with pytest.raises(ConfigurationError, match=r"If tick\(\) is one step") as refused:
+        first_run("clock.py:Clock.tick", "simulation.steps=4")
+    pattern = r"(?s)save it as (\S+), and use --model (\S+) (\S+)\n\n(.*)"
+    file, wrapper, setting, code = re.search(pattern, str(refused.value)).groups()
+    adapted = Project(tmp_path, {"clock.py": textwrap.dedent(model), file: textwrap.dedent(code)})
+    run = adapted.run(wrapper, setting, "parameters.speed=2", "parameters.extra=1")
+    assert run.series["hands"] == [3, 6, 9, 12]
+
+
 def test_parquet_file_gives_what_a_csv_file_gives(project):
     model = """
         import pandas as pd

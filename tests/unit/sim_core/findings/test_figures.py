@@ -15,6 +15,7 @@ from quorumlab.sim_core.findings.charts.of_table import draw
 from quorumlab.sim_core.findings.charts.source_data import csv_of
 from quorumlab.sim_core.findings.charts.theme import render_chart
 from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.table import extreme_steps
 from quorumlab.sim_core.findings.figures.tabulate import tables_of
 from tests.support.statistics.sweeps import grid, runs_of
 
@@ -276,3 +277,16 @@ def test_time_courses(relative_to):
 def test_mistake_says_what_to_do(fields, message):
     with pytest.raises(UserError, match=message):
         chart_of(experiment(GOSSIP)[0], **fields)
+
+
+def test_thinned_curve_on_a_logarithmic_axis_keeps_its_first_steps():
+    curve = np.sqrt(np.arange(50_000.0))[np.newaxis]
+    kept = extreme_steps(curve, 300, is_log=True)
+    assert len(kept) < 330
+    assert np.diff(np.log10(kept[1:])).max() < 0.31  # as from step 1 to step 2
+
+
+def test_negative_outliers_are_numbers_in_the_csv():
+    runs = runs_of(lambda seed, **_: {"y": -50.0 * (seed == 0) + seed / 10}, grid(a=[1, 2]), 9)
+    chart = draw(Figure(x="a", y="y", kind="box"), Source(runs))
+    assert pd.read_csv(io.StringIO(csv_of(chart)))["outliers"].tolist() == [-50, -50]
