@@ -51,6 +51,18 @@ def chart_of(tables: Sequence[FigureTable]) -> FigureChart:
     return FigureChart(alt.concat(*panels, columns=n_columns, resolve=resolve), tables)
 
 
+def _on_titled_scales(table: FigureTable) -> list[str]:
+    """Return a note on each logarithmic axis that has a study's title, to which nothing is added."""
+    axes = {"colour scale" if table.kind == "map" else "vertical axis": table.y_axis}
+    if table.x_axis is not None and table.kind not in ("map", "phases", "columns"):
+        axes["horizontal axis"] = table.x_axis
+    return [
+        f"the {name} is logarithmic"
+        for name, axis in axes.items()
+        if axis.is_titled and axis.scale != "linear"
+    ]
+
+
 @dataclass(frozen=True)
 class Placement(Encodings):
     """A table as an Altair chart."""
@@ -62,7 +74,7 @@ class Placement(Encodings):
     def specification(self, *below: Spec) -> Spec:
         """Return the chart without its data."""
         table = self.table
-        subtitle = list(map(as_plain, table.notes))
+        subtitle = [*map(as_plain, table.notes), *_on_titled_scales(table)]
         whole: Spec = {"title": {"text": as_plain(table.title), "subtitle": subtitle}}
         whole |= layers_of(self)
         layers = whole.pop("layer")
