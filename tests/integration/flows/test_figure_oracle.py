@@ -1,32 +1,36 @@
 """Some of the figures that `python -m tests.support.figure_oracle` tries by the hundred."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.support.figure_oracle.by_hand import run_by_hand
 from tests.support.figure_oracle.descriptions import draw_descriptions
 from tests.support.figure_oracle.expected import expect
-from tests.support.figure_oracle.judging import judge
+from tests.support.figure_oracle.glossary import Glossary
 from tests.support.figure_oracle.situations import situations_of
 from tests.support.figure_oracle.studies import draw_study
 from tests.support.figure_oracle.svg.reader import read_svg
-from tests.support.figure_oracle.trying import try_study
+from tests.support.figure_oracle.trying import judge_drawn, try_study
 
 FIGURES = {
-    2: (4, 6),
-    6: (6,),
+    2: (4, 6, 12),
+    6: (6, 10),
     7: (1, 3, 6, 7),
-    8: (1,),
+    8: (1, 11),
     18: (1, 4, 7),
+    21: (12,),
     28: (1, 2, 4),
+    41: (13,),
     46: (2,),
     52: (4,),
-    57: (4, 5, 8),
-    58: (2, 3),
+    57: (4, 5, 8, 10, 11, 12),
+    58: (2, 3, 12),
     59: (8,),
-    64: (0,),
-    73: (2,),
+    64: (0, 9),
+    73: (2, 10),
     163: (2,),
-    390: (0,),
+    390: (0, 13),
     1015: (4,),
     1019: (1, 6),
 }
@@ -58,13 +62,29 @@ def test_figures_include_each_kind_and_each_situation():
     assert [name for name in situations[0] if not any(each[name] for each in situations)] == []
 
 
-def test_oracle_notices_two_swapped_headings_or_entries(tmp_path):
+def test_oracle_notices_spoilt_pictures(tmp_path):
     (verdict,) = try_study(18, tmp_path, numbers=[7], with_csv=False)
     (expected,) = expectations(18, [7])
-    picture = read_svg(verdict.svg)
+    assert verdict.mismatches == []
+
+    def rules(library, drawn):
+        found = judge_drawn(library, drawn, verdict.study, [], verdict.description, expected)
+        return {mismatch.rule for mismatch in found}
+
+    svg = verdict.drawn["Altair"]
+    picture = read_svg(svg, Glossary(replace(verdict.study, titles={}), verdict.description))
     headings = sorted({panel.headings[0] for panel in picture.panels})
-    assert judge(picture, expected) == []
     for first, second, *_ in (headings, picture.panels[0].legends[0].labels):
-        pieces = verdict.svg.split(f">{first}<")
+        pieces = svg.split(f">{first}<")
         swapped = f">{second}<".join(each.replace(f">{second}<", f">{first}<") for each in pieces)
-        assert judge(read_svg(swapped), expected), f"{first} and {second}"
+        assert rules("Altair", swapped), f"{first} and {second}"
+
+    figure, caption = verdict.drawn["Matplotlib"]
+    first, second = figure.axes[:2]
+    headings = first.get_title(), second.get_title()
+    first.set_title(headings[1])
+    second.set_title(headings[0])
+    first.set_ylim(top=sum(first.get_ylim()) / 2)
+    first.set_ylabel("very long " * 20)
+    found = rules("Matplotlib", (figure, caption))
+    assert found >= {"missing line", "mark is outside its panel", "text is cut off"}

@@ -18,7 +18,7 @@ def read_options():
     parser = argparse.ArgumentParser(
         prog="python -m tests.support.figure_oracle", description=__doc__
     )
-    parser.add_argument("count", type=int, help="the number of studies, each with nine figures")
+    parser.add_argument("count", type=int, help="the number of studies, each with 15 figures")
     parser.add_argument("first_seed", type=int, nargs="?", default=1)
     parser.add_argument("--figure", type=int, action="append", help="try only this figure")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep failing pictures there")
@@ -29,8 +29,13 @@ def read_options():
 def keep(verdict, folder):
     folder.mkdir(parents=True, exist_ok=True)
     (folder / f"model_{verdict.study.seed}.py").write_text(source_of(verdict.study))
-    if verdict.svg:
-        (folder / f"{verdict.study.seed}-{verdict.number}.svg").write_text(verdict.svg)
+    name = f"{verdict.study.seed}-{verdict.number}"
+    if "Altair" in verdict.drawn:
+        (folder / f"{name}.svg").write_text(verdict.drawn["Altair"])
+    if "Matplotlib" in verdict.drawn:
+        figure, caption = verdict.drawn["Matplotlib"]
+        figure.savefig(folder / f"{name}.png")
+        (folder / f"{name}.txt").write_text(caption)
 
 
 def main():
@@ -45,7 +50,7 @@ def main():
             folder.mkdir()
             verdicts = try_study(seed, folder, numbers=options.figure, with_csv=not options.no_csv)
         failed = [verdict for verdict in verdicts if verdict.mismatches]
-        n_refused = sum(not verdict.svg and not verdict.mismatches for verdict in verdicts)
+        n_refused = sum(not verdict.drawn and not verdict.mismatches for verdict in verdicts)
         counts.update(figures=len(verdicts), failed=len(failed), refused=n_refused)
         if failed:
             print(f"\nseed {seed}: {failed[0].study}", *failed, sep="\n", flush=True)

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from itertools import combinations
 
 from tests.support.figure_oracle.by_hand import factors_of
+from tests.support.figure_oracle.scenarios import replaced_settings
 
 MAX_FACETS = 2
 MAX_PANELS = 12
@@ -20,6 +21,7 @@ class Layout:
     may_refuse: str
     """Why the figure is ambiguous, if it is."""
     must_refuse: bool
+    may_average_parts: bool
 
 
 def grouped(cells, names):
@@ -44,7 +46,8 @@ def on_lines_of(cells, factor, names=None):
     return [cell for line in lines if _varies(line, factor) for cell in line]
 
 
-def lay_out(all_cells, description):
+def lay_out(all_cells, description, *, averages_parts=False):
+    """Scenarios that differ in several settings may be averaged, or may each get a colour or a panel."""
     factors = factors_of(all_cells)
     colour = description.color
     facet = tuple(name for name in description.facet if name != "outcome")
@@ -61,8 +64,13 @@ def lay_out(all_cells, description):
         for name in free
         if not _is_balanced(cells, name, names) and any(_varies(curve, name) for curve in curves)
     )
-    if description.form not in ("heatmap", "shares"):
-        return Layout(cells, colour + unbalanced, facet, n_left_out, "", must_refuse=False)
+    replaced = replaced_settings(all_cells)
+    has_choice = shown.isdisjoint(replaced) and not {*unbalanced}.isdisjoint(replaced)
+    if has_choice:
+        unbalanced = tuple(name for name in unbalanced if name not in replaced)
+        unbalanced += () if averages_parts else ("part",)
+    if description.form not in ("heatmap", "phases", "shares"):
+        return Layout(cells, colour + unbalanced, facet, n_left_out, "", False, has_choice)
     # One factor may settle another, so that fewer facets would be enough.
     n_panels = len(grouped(cells, facet + unbalanced))
     can_fit = any(
@@ -71,7 +79,7 @@ def lay_out(all_cells, description):
         for some in combinations(unbalanced, count)
     )
     reason = "" if _fits(cells, facet + unbalanced) else f"{unbalanced} need too many panels"
-    return Layout(cells, colour, facet + unbalanced, n_left_out, reason, must_refuse=not can_fit)
+    return Layout(cells, colour, facet + unbalanced, n_left_out, reason, not can_fit, has_choice)
 
 
 def _varies(cells, name):
@@ -114,9 +122,10 @@ def control_of(cell, all_cells, relative_to):
         levels = {each.values[name] for each in controls}
         return len(levels) == 1 and all(each.values[name] not in levels for each in others)
 
+    named = [*relative_to, *(replaced_settings(all_cells) if "part" in relative_to else ())]
     names = [
         name
         for name in factors_of(all_cells)
-        if name not in relative_to and not is_only_of_controls(name)
+        if name not in named and not is_only_of_controls(name)
     ]
     return next((each for each in controls if each.key(names) == cell.key(names)), None)

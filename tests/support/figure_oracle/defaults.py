@@ -7,8 +7,8 @@ must be those of the figure that a user would get with these fields.
 from dataclasses import replace
 from itertools import combinations
 
-from tests.support.figure_oracle.descriptions import Description
-from tests.support.figure_oracle.expected import expect
+from tests.support.figure_oracle.expected import expectations
+from tests.support.figure_oracle.fields import Description
 from tests.support.figure_oracle.judging import Mismatch, judge
 from tests.support.figure_oracle.naming import names_values
 from tests.support.figure_oracle.picture import spoken
@@ -30,8 +30,9 @@ def judge_default(picture, study, cells):
             return [Mismatch("unreadable", f"no outcome over a factor: {panels[0].x_title!r}")]
         chart = replace(picture, panels=tuple(panels))
         verdicts = [
-            judge(chart, expect(study, cells, description))
+            judge(chart, expected)
             for description in _readings(chart, outcome, x, cells)
+            for expected in expectations(study, cells, description)
         ]
         found += min(verdicts, key=len)
     if len({x for _, x in charts}) > 1:  # a point that one panel leaves out is in another

@@ -1,10 +1,11 @@
 """Draw descriptions of figures that a user could ask of a study."""
 
 import random
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 
 from tests.support.figure_oracle.by_hand import factors_of
 from tests.support.figure_oracle.cells import on_lines_of, selected
+from tests.support.figure_oracle.fields import Description
 from tests.support.figure_oracle.models import (
     CATEGORIES,
     CLOCK,
@@ -12,66 +13,14 @@ from tests.support.figure_oracle.models import (
     NUMBERS,
     SERIES,
 )
+from tests.support.figure_oracle.scenarios import replaced_settings
 from tests.support.figure_oracle.studies import SIZE_FORMULA
+from tests.support.figure_oracle.variations import varied
 
-FIGURES_PER_STUDY = 9
+PLAIN_FIGURES = 9
+VARIED_FIGURES = 6
 THEORIES = ("5 + 3 * dose", "size / 4 + dose")
 THEORIES_OVER_STEPS = ("10 + 2 * step", "dose * step + 5")
-
-
-@dataclass(frozen=True)
-class Description:
-    """The fields of a figure. Without `y`, it is the default figure."""
-
-    x: str | None = None
-    y: tuple = ()
-    color: tuple = ()
-    facet: tuple = ()
-    where: dict = field(default_factory=dict)
-    relative_to: dict = field(default_factory=dict)
-    kind: str | None = None
-    log: str | None = None
-
-    @property
-    def is_over_time(self):
-        return self.x in ("step", CLOCK)
-
-    @property
-    def form(self):
-        """The kind, with `course` for a line over time and `scatter` for one over an outcome."""
-        if not self.y:
-            return "default"
-        if self.kind or self.y[0] in CATEGORIES:
-            return self.kind or "shares"
-        if self.is_over_time:
-            return "course"
-        return "scatter" if self.x in NUMBERS else "line"
-
-    def keywords(self):
-        """Return the arguments of `Results.plot`."""
-        given = {name: value for name, value in vars(self).items() if value}
-        return {
-            name: list(value) if isinstance(value, tuple) else value
-            for name, value in given.items()
-        }
-
-    def options(self):
-        """Return the options of `quorumlab plot`."""
-        options = []
-        for name, given in self.keywords().items():
-            if isinstance(given, dict):
-                values = [f"{factor}={_listed(value)}" for factor, value in given.items()]
-            else:
-                values = given if isinstance(given, list) else [given]
-            options += [f"--{name.replace('_', '-')}={value}" for value in values]
-        return options
-
-    def __str__(self):
-        return str(self.keywords() or "the default figure")
-
-
-def _listed(value):
-    return ",".join(map(str, value)) if isinstance(value, list) else value
 
 
 def draw_descriptions(study, cells):
@@ -82,9 +31,14 @@ def draw_descriptions(study, cells):
     else:
         forms += [_course] * 9 + [_shares_over_time]
     drawn = [Description()]
-    while len(drawn) < FIGURES_PER_STUDY:
+    while len(drawn) < PLAIN_FIGURES + VARIED_FIGURES:
+        is_plain = len(drawn) < PLAIN_FIGURES
         where = _draw_where(rng, cells) if rng.random() < 0.25 else {}
-        description = rng.choice(forms)(_Choices(rng, study, selected(cells, where)))
+        chosen = selected(cells, where)
+        more = [] if is_plain else [_line, _line, _line, _heatmap, _heatmap, _scatter]
+        description = rng.choice(forms + more)(_Choices(rng, study, chosen))
+        if description is not None and not is_plain:
+            description = varied(description, rng, study, chosen)
         if description is not None:
             drawn.append(replace(description, where=where))
     return drawn
@@ -121,6 +75,7 @@ class _Choices:
         self.cells = cells
         self.free = [name for name in cells[0].values if len(_levels(cells, name)) > 1]
         rng.shuffle(self.free)
+        self.has_scenarios = "usual" in study.parts and bool(replaced_settings(cells))
 
     def chance(self, probability):
         return self.rng.random() < probability
@@ -134,6 +89,8 @@ class _Choices:
     def take_axis(self):
         """Return a factor with a line, or None."""
         able = [name for name in self.free if name != "part" and on_lines_of(self.cells, name)]
+        if "part" in self.free and self.has_scenarios and self.chance(0.4):
+            able = ["part"]
         if not able:
             return None
         name = "dose" if "dose" in able and self.chance(0.5) else able[0]
@@ -154,6 +111,8 @@ class _Choices:
             return {}
         if "control" in self.study.parts and self.chance(0.8):
             return {"dose": 0}
+        if self.has_scenarios and self.chance(0.6):
+            return {"part": self.cells[0].values["part"]}
         name = self.rng.choice(factors_of(self.cells))
         return {name: self.rng.choice(_levels(self.cells, name))}
 

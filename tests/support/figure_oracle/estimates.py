@@ -1,8 +1,11 @@
-"""Means, ratios, quantiles and their 95 % intervals, from the textbook formulas.
+"""Means, other estimators, ratios, quantiles and their 95 % intervals, from the textbook formulas.
 
 The arguments are arrays `[n_seeds, n_times]` with NaN for missing values. Each function returns a
 frame with a row for each time.
 """
+
+import math
+from itertools import accumulate
 
 import numpy as np
 import pandas as pd
@@ -20,6 +23,55 @@ def mean_of(values, *, is_binary=False):
     if is_binary and n[0] > 1:
         low, high = stats.binomtest(int(runs[0].sum()), int(n[0])).proportion_ci(method="exact")
     return pd.DataFrame({"value": mean, "low": low, "high": high, "runs": n})
+
+
+def estimate_of(values, estimator, errorbar, *, is_binary=False):
+    """Return what the fields `estimator` and `errorbar` ask for."""
+    runs = pd.DataFrame(values)
+    others = {"median": _median_of, "sd": _sd_of, "rms": _rms_of}
+    found = others[estimator](runs) if estimator in others else mean_of(values, is_binary=is_binary)
+    if errorbar == "sd":
+        found = found.assign(low=found["value"] - runs.std(), high=found["value"] + runs.std())
+    elif errorbar == "range":
+        found = found.assign(low=runs.min(), high=runs.max())
+    has_ends = (runs.count() > 1) & (errorbar != "none")
+    ends = {end: found[end].where(has_ends) for end in ("low", "high")}
+    return found.assign(runs=runs.count(), **ends)
+
+
+def _median_of(runs):
+    """The interval of the sign test: leave out as many runs at each end as 2.5 % allows."""
+    ends = []
+    for column in runs.to_numpy().T:
+        ordered = sorted(column[~np.isnan(column)])
+        n = len(ordered)
+        chances = accumulate(math.comb(n, k) / 2**n for k in range(n))
+        rank = sum(chance <= 0.025 for chance in chances)
+        ends.append((ordered[rank - 1], ordered[-rank]) if rank else (np.nan, np.nan))
+    return pd.DataFrame(ends, columns=["low", "high"]).assign(value=runs.median())
+
+
+def _sd_of(runs):
+    """Bonett's interval, with the kurtosis around the median."""
+    n = runs.count().where(runs.count() >= 5)
+    z = stats.norm.ppf(0.975)
+    kurtosis = n * ((runs - runs.median()) ** 4).sum() / ((runs - runs.mean()) ** 2).sum() ** 2
+    c = n / (n - z)
+    error = (c * ((kurtosis - (n - 3) / n) / (n - 1)) ** 0.5).where(runs.std() > 0, 0)
+    low, high = ((c * runs.var() * np.exp(sign * z * error)) ** 0.5 for sign in (-1, 1))
+    return pd.DataFrame({"value": runs.std(), "low": low, "high": high})
+
+
+def _rms_of(runs):
+    return mean_of(runs**2)[["value", "low", "high"]].clip(lower=0) ** 0.5
+
+
+def in_units_of(estimate, control, *, keeps_ends):
+    """Return an estimate divided by that of its control. A negative one turns the error bar over."""
+    divisor = control["value"].where(control["value"] != 0)
+    ends = estimate[["low", "high"]].div(divisor if keeps_ends else np.nan, axis=0)
+    value = estimate["value"] / divisor
+    return estimate.assign(value=value, low=ends.min(axis=1), high=ends.max(axis=1))
 
 
 def ratio_of(values, control):

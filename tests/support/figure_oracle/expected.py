@@ -8,8 +8,9 @@ import pandas as pd
 from tests.support.figure_oracle import estimates
 from tests.support.figure_oracle.by_hand import factors_of
 from tests.support.figure_oracle.cells import Layout, control_of, grouped, lay_out
-from tests.support.figure_oracle.descriptions import Description
+from tests.support.figure_oracle.fields import Description
 from tests.support.figure_oracle.models import CATEGORIES
+from tests.support.figure_oracle.single_runs import runs_of
 from tests.support.figure_oracle.values import entry_of, is_binary, results_in, times_of, values_of
 
 NO_VALUES = "no run has a value"
@@ -28,10 +29,12 @@ class Curve:
     is_never_negative: bool = False
     n_times: int = 0
     """The length of the figure's grid of times."""
+    runs: tuple = ()
+    """With `kind: runs`. The `rows` have no values unless an estimate is drawn over them."""
 
     @property
     def has_values(self):
-        return bool(self.rows["value"].notna().any())
+        return bool(self.rows["value"].notna().any()) or any(run.rows for run in self.runs)
 
     def __str__(self):
         return f"{self.outcome} {self.panel | self.colour}"
@@ -48,16 +51,27 @@ class Expected:
     """Whether single runs must be drawn."""
 
 
-def expect(study, cells, description):
-    layout = lay_out(cells, description)
+def expectations(study, cells, description):
+    """Yield each figure that the manual allows."""
+    first = expect(study, cells, description)
+    yield first
+    if first.layout.may_average_parts:
+        yield expect(study, cells, description, averages_parts=True)
+
+
+def expect(study, cells, description, *, averages_parts=False):
+    layout = lay_out(cells, description, averages_parts=averages_parts)
     controls = {}
     if description.relative_to:
         controls = {cell: control_of(cell, cells, description.relative_to) for cell in layout.cells}
     if None in controls.values():
         layout = replace(layout, may_refuse="a point has no control", must_refuse=True)
+    if description.mixes_spread_and_runs:
+        layout = replace(layout, may_refuse="runs on the axis of a spread", must_refuse=True)
     if layout.must_refuse:
         return Expected(description, layout, [])
-    has_spread = study.has_bands and description.form == "course" and not controls
+    is_usual = not (controls or description.kind or description.names_estimate)
+    has_spread = study.has_bands and description.form == "course" and is_usual
     curves = _Curves(study, description, layout, controls, has_spread).all()
     if not any(curve.has_values for curve in curves if not curve.is_theory):
         plain = controls and expect(study, cells, replace(description, relative_to={}))
@@ -66,7 +80,7 @@ def expect(study, cells, description):
     is_theory_alone = "outcome" in description.facet and any(curve.is_theory for curve in curves)
     if is_theory_alone and not description.is_over_time:
         layout = replace(layout, may_refuse="a panel has only a theory")
-    is_plain = description.form == "line" and len(description.y) == 1 and not controls
+    is_plain = description.form == "line" and len(description.y) == 1 and is_usual
     needs_runs = is_plain and len(factors_of(cells)) == 1 and len(study.seeds) > 1
     return Expected(description, layout, curves, has_spread, needs_runs and len(curves) == 1)
 
@@ -84,7 +98,23 @@ class _Curves:
         if entries[0] in CATEGORIES:
             runs = [run for cell in self.layout.cells for run in cell.runs if run]
             entries = sorted({entry_of(run[entries[0]]) for run in runs})
+        if self.description.form == "phases":
+            return self._phases(entries)
         return [curve for entry in entries for curve in self._curves_of(entry)]
+
+    def _phases(self, entries):
+        """Keep each share only where it is the largest. Equal ones give a `tie`."""
+        found = []
+        for row in zip(*map(self._curves_of, entries), strict=True):
+            shares = np.array([curve.rows["value"] for curve in row])
+            is_largest = np.isclose(shares, shares.max(axis=0), rtol=1e-9, atol=0)
+            n_largest = is_largest.sum(axis=0)
+            for curve, own in zip(row, is_largest, strict=True):
+                found.append(replace(curve, rows=curve.rows[own & (n_largest == 1)]))
+            first = pd.concat([curve.rows for curve in row], keys=range(len(row)))
+            ties = first.loc[list(zip(shares.argmax(axis=0), range(shares.shape[1]), strict=True))]
+            found.append(replace(row[0], outcome="tie", rows=ties[n_largest != 1]))
+        return [curve for curve in found if len(curve.rows)]
 
     def _curves_of(self, entry):
         facet, colour = self.layout.facet, self.layout.colour
@@ -102,7 +132,25 @@ class _Curves:
             )
             for cells in grouped(self.layout.cells, facet + colour).values()
         ]
+        if self.description.kind == "runs" and not curves[0].is_theory:
+            groups = grouped(self.layout.cells, facet + colour).values()
+            return list(map(self._with_runs, curves, groups))
         return _drawn_once(curves) if curves[0].is_theory and colour else curves
+
+    def _with_runs(self, curve, cells):
+        times = self._times(curve.outcome)
+
+        def values_at(cell, entry):
+            formula = self.study.outcomes.get(entry, entry)
+            values = values_of(cell, formula, self.description.x, times, is_cut=False)
+            if not self.controls:
+                return values
+            divisor = self._own_estimate(self.controls[cell], entry)["value"]
+            return values / divisor.where(divisor != 0).to_numpy()
+
+        runs = runs_of(cells, curve.outcome, self.description, values_at, times)
+        nothing = [name for name in ("value", "low", "high") if not self.description.has_estimate]
+        return replace(curve, runs=runs, rows=curve.rows.assign(**dict.fromkeys(nothing, np.nan)))
 
     def _rows(self, cells, entry):
         form, x = self.description.form, self.description.x
@@ -125,19 +173,29 @@ class _Curves:
     def _estimate(self, points, entry):
         if self.description.form == "box":
             return estimates.box_of(self._pooled(points, entry))
-        if self.description.form == "shares":
+        if self.description.form in ("shares", "phases"):
             return self._share(points, entry)
         if self.has_spread and results_in(entry):
             frames = [estimates.spread_of(self._values(cell, entry)) for cell in points]
             return _average(points, frames)
         return _average(points, [self._mean(cell, entry) for cell in points])
 
+    def _own_estimate(self, cell, entry):
+        values = self._values(cell, entry)
+        fields = self.description.estimator, self.description.drawn_errorbar
+        if not results_in(entry):
+            return estimates.mean_of(values)
+        return estimates.estimate_of(values, *fields, is_binary=is_binary(entry))
+
     def _mean(self, cell, entry):
         values = self._values(cell, entry)
         if not self.controls:
-            mean = estimates.mean_of(values, is_binary=is_binary(entry))
-            return mean.assign(dots=list(values.T))
+            return self._own_estimate(cell, entry).assign(dots=list(values.T))
         control = self.controls[cell]
+        if not self.description.is_mean_with_interval:
+            both = (self._own_estimate(each, entry) for each in (cell, control))
+            keeps_ends = self.description.errorbar in ("sd", "range")
+            return estimates.in_units_of(*both, keeps_ends=keeps_ends)
         control_values = self._values(control, entry)
         ratio = estimates.ratio_of(values, control_values)
         if control.parameters == cell.parameters:

@@ -1,15 +1,15 @@
 """Compare a picture with the expected curves: each must be there, and nothing else may be."""
 
-import re
 from itertools import combinations, pairwise
 from typing import NamedTuple
 
 import numpy as np
 from scipy.optimize import linear_sum_assignment
 
-from tests.support.figure_oracle.naming import entries_of, looks_like, names_values
+from tests.support.figure_oracle.naming import entries_of, looks_like, names_values, quantity_on
 from tests.support.figure_oracle.picture import spoken
-from tests.support.figure_oracle.wanted import BANDS_KEY, claims_intervals, wanted_marks
+from tests.support.figure_oracle.wanted import BANDS_KEY, wanted_marks
+from tests.support.figure_oracle.words import flaws_of_words
 
 SHOWN_COLUMNS = ("x", "value", "low", "high", "q1", "q3", "share", "run")
 
@@ -37,7 +37,7 @@ def judge(picture, expected):
         found += _judge_entries(curves, panel, expected)
         found += _judge_marks(curves, panel, expected)
         found += _judge_crosses(curves, panel, expected)
-        found += _judge_words(curves, panel, expected)
+        found += [Mismatch(*flaw) for flaw in flaws_of_words(curves, panel, expected)]
         found += _judge_stacks(panel, expected)
     found += [
         Mismatch("missing panel", str(curve))
@@ -48,7 +48,12 @@ def judge(picture, expected):
 
 
 def _heads(panel, key):
-    """A figure without facets may still have a heading, which names its outcome."""
+    """A figure without facets may still have a heading, which names its outcome. So may the axis."""
+    is_named = any(
+        names_values(each, {"outcome": key.get("outcome", "")}) for each in panel.headings
+    )
+    if "outcome" in key and not is_named and quantity_on(panel.y_title) != spoken(key["outcome"]):
+        return False
     return not key or all(names_values(heading, key) for heading in panel.headings)
 
 
@@ -80,18 +85,23 @@ def _judge_entries(curves, panel, expected):
     """The legends must tell the curves of a panel apart."""
     if expected.description.form == "heatmap":
         return
-    entries = {curve: entries_of(curve, panel.legends) for curve in curves if curve.has_values}
+    drawn = [curve for curve in curves if curve.has_values]
+    if expected.description.form == "shares":
+        drawn = [curve for curve in drawn if (curve.rows["value"] > 0).any()]
+    entries = {curve: entries_of(curve, panel.legends) for curve in drawn}
     for curve, own in entries.items():
         if any(len(labels) > 1 for labels in own):
             yield Mismatch("wrong legend", f"{curve} has the entries {own}")
     for curve, other in combinations(entries, 2):
-        if entries[curve] == entries[other]:
+        is_other_row = expected.description.form == "phases" and curve.outcome == other.outcome
+        if entries[curve] == entries[other] and not is_other_row:
             yield Mismatch("wrong legend", f"{panel.legends} do not tell {curve} from {other}")
             break
     has_lines = any(mark.kind == "line" for mark in panel.marks)
     for mark in panel.marks:
         is_alone = mark.kind == "dot" and (mark.x[0].label or not has_lines)
-        is_main = is_alone or mark.kind in ("line", "box", "bar")
+        is_run = mark.kind == "run" and expected.description.kind == "runs"
+        is_main = is_alone or is_run or mark.kind in ("line", "trace", "box", "bar", "tile")
         # Lines and dots may each have their own legend for the same entries.
         clear = {label for labels in mark.entries if len(labels) == 1 for label in labels}
         if is_main and any(len(labels) > 1 and not labels & clear for labels in mark.entries):
@@ -138,39 +148,27 @@ def _judge_crosses(curves, panel, expected):
     crosses = [mark for mark in panel.marks if mark.kind == "cross"]
     rows = [(curve, row) for curve in curves for row in curve.rows.to_dict("records") if "x" in row]
     gaps = [(curve, row["x"]) for curve, row in rows if np.isnan(row["value"])]
+    if not description.has_estimate:
+        with_runs = {
+            (curve, run.rows[0]["x"]) for curve in curves for run in curve.runs if run.rows
+        }
+        gaps = [gap for gap in gaps if gap not in with_runs]
     incomplete = [(curve, row["x"]) for curve, row in rows if row.get("lacks_runs")]
 
     def is_at(cross, curve, x):
-        if description.form != "heatmap":
+        if description.kind != "heatmap":
             return cross.x[0].holds(x)
         return cross.x[0].holds(x) and cross.y[0].holds(curve.colour[description.color[0]])
 
     for cross in crosses:
         if not any(is_at(cross, *gap) for gap in gaps + incomplete):
             yield Mismatch("unexpected cross", f"{panel.headings} {cross}")
-    is_told = description.form == "box" and "without a value" in panel.notes
+    has_note = "without a value" in panel.notes
+    is_told = has_note and (description.form == "box" or not description.has_estimate)
     if description.form != "scatter" and not description.is_over_time and not is_told:
         for curve, x in gaps:
             if not any(is_at(cross, curve, x) for cross in crosses):
                 yield Mismatch("missing cross", f"{curve} at {x}")
-
-
-def _judge_words(curves, panel, expected):
-    description = expected.description
-    notes = panel.notes
-    if description.x and spoken(description.x) not in spoken(panel.x_title):
-        yield Mismatch("wrong title of an axis", f"{panel.x_title!r} for {description.x}")
-    if bool(expected.layout.n_left_out) != bool(re.search("left out|not drawn|not shown", notes)):
-        yield Mismatch(
-            "wrong note on left-out points", f"{expected.layout.n_left_out} are left out: {notes!r}"
-        )
-    is_measured = any(curve.has_values and not curve.is_theory for curve in curves)
-    if description.form == "course" and is_measured and expected.has_spread != ("median" in notes):
-        yield Mismatch("wrong subtitle", f"medians are {expected.has_spread}: {notes!r}")
-    is_unbounded = any(np.any(curve.rows.get("is_unbounded", False) == 1) for curve in curves)
-    has_note = re.search(r"from (0|zero)|near (0|zero)", notes)
-    if is_unbounded and claims_intervals(panel) and not has_note:
-        yield Mismatch("wrong subtitle", f"a control cannot be told from 0: {notes!r}")
 
 
 def _judge_stacks(panel, expected):

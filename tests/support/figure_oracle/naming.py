@@ -11,11 +11,18 @@ from tests.support.figure_oracle.picture import shows, spoken
 
 def names_values(label, values, title=""):
     """Return whether all that a label says is true of the values. A bare number needs the `title`."""
-    words = re.sub(r"^\([a-z]\) |, relative to the control$", "", label).split(", ")
+    words = (
+        re.sub(r"^\([a-z]\) |, relative to the control$", "", label).replace(" = ", " ").split(", ")
+    )
     return all(
         any(_says(spoken(word), name, value, spoken(title)) for name, value in values.items())
         for word in words
     )
+
+
+def quantity_on(title):
+    """Return the entry of `y` in the title of an axis."""
+    return re.sub(r"^(SD|RMS) of |, relative to the control|, log scale| so far", "", title)
 
 
 def _says(word, name, value, title):

@@ -5,8 +5,11 @@ only be read to a fraction of a pixel.
 """
 
 import math
+import re
 from dataclasses import dataclass
 from typing import NamedTuple
+
+RAISED = str.maketrans("⁰¹²³⁴⁵⁶⁷⁸⁹⁻", "0123456789-")
 
 
 class Unreadable(Exception):
@@ -16,6 +19,9 @@ class Unreadable(Exception):
 def number_in(label):
     """Return the number that a label shows, or None."""
     text = label.replace("−", "-").replace(",", "").strip()
+    power = re.fullmatch(r"(-?)(?:([\d.]+)×)?10([⁰¹²³⁴⁵⁶⁷⁸⁹⁻]+)", text)
+    if power:
+        return float(f"{power[1]}{power[2] or 1}e{power[3].translate(RAISED)}")
     factor = {"k": 1e3, "M": 1e6, "G": 1e9, "%": 0.01}.get(text[-1:])
     try:
         return float(text[:-1]) * factor if factor else float(text)
@@ -56,11 +62,11 @@ class Mark:
     """One shape in a panel.
 
     dot, median, run (a small dot)      , cross    one x and y
-    line                                           x and y of each vertex of an unbroken piece
+    line, trace (the thin line of a run)           x and y of each vertex of an unbroken piece
     band                                           likewise, with the lower edge y and the upper `top`
     range (a thin upright line), box, bar          one x, from y to `top`
     span (a thin level line)                       two x, one y
-    tile, number                                   one x and y, and the `value` of the colour or text
+    tile, number                                   one x and y, and the `value` in a key, or of the text
     """
 
     kind: str
@@ -89,7 +95,7 @@ class Legend:
 class Panel:
     headings: tuple
     notes: str
-    """The subtitles of the panel and of the whole figure."""
+    """The subtitles of the panel and of the whole figure, or what the caption says of it."""
     x_title: str
     y_title: str
     marks: tuple

@@ -100,7 +100,7 @@ def fit_scale(labels, ends, *, says_log):
         if (kind == "log" and values.min() <= 0) or (kind == "symlog" and len(values) < 3):
             continue
         constant = _fit_constant(positions, values) if kind == "symlog" else 1
-        slope, offset, error = _fit_line(_scaled(values, kind, constant), positions)
+        slope, offset, error = fit_line(_scaled(values, kind, constant), positions)
         if error < PRECISION_PIXELS / 2:
             return Numbers(kind, constant, offset, slope, stops)
     raise Unreadable(f"no scale fits the labels {labels}")
@@ -112,7 +112,7 @@ def _scaled(values, kind, constant):
     return np.log(values) if kind == "log" else values
 
 
-def _fit_line(scaled, positions):
+def fit_line(scaled, positions):
     centred = scaled - scaled.mean()
     slope = centred @ positions / (centred @ centred)
     offset = positions.mean() - slope * scaled.mean()
@@ -121,7 +121,7 @@ def _fit_line(scaled, positions):
 
 def _fit_constant(positions, values):
     def error(exponent):
-        return _fit_line(_scaled(values, "symlog", 10**exponent), positions)[2]
+        return fit_line(_scaled(values, "symlog", 10**exponent), positions)[2]
 
     start = min(np.log10(np.abs(values).max()) + np.arange(-14, 2, 0.25), key=error)
     bounds = (start - 0.25, start + 0.25)

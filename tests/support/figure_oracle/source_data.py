@@ -30,17 +30,22 @@ def judge_csv(text, expected):
     x = description.x if description.form not in ("ecdf", "scatter") else None
     own = OF_THE_FORM.get(description.form, ("q1", "q3") if expected.has_spread else ())
     header = list(reader.fieldnames)
-    if description.form == "scatter" and len(expected.layout.cells) == 1:
+    if (description.form == "scatter" or description.kind == "runs") and len(
+        expected.layout.cells
+    ) == 1:
         header = [name for name in header if name != "point"]  # no factor is left to name it
     if description.form == "line" and "single_runs" in header:
         own = ("single_runs",)
+    if description.kind == "runs":
+        own = (*own, "replicate")
     factors = header[: header.index("outcome")] if "outcome" in header else header
     given = {*description.color, *description.facet} - {"outcome"}
     shown = {x, *(name for name in given if len(grouped(expected.layout.cells, [name])) > 1)} - {
         None
     }
     allowed = {x, *expected.layout.colour, *expected.layout.facet}
-    if description.form == "scatter":
+    of_estimates = [name for name in factors if name in allowed or description.form == "scatter"]
+    if description.form == "scatter" or description.kind == "runs":
         allowed |= set(expected.layout.cells[0].values)
     is_in_order = not description.is_over_time or factors[-1:] == [x]
     if not (
@@ -49,7 +54,31 @@ def judge_csv(text, expected):
         and header[len(factors) :] == [*COLUMNS, *own]
     ):
         return [Mismatch("CSV: wrong columns", f"{header}, but the figure shows {allowed}")]
-    return list(_judge_rows(rows, expected, factors, x, [*COLUMNS[1:], *own]))[:6]
+    runs = [row for row in rows if not _is_empty(row.get("replicate", math.nan))]
+    rows = [row for row in rows if _is_empty(row.get("replicate", math.nan))]
+    found = list(_judge_rows(rows, expected, of_estimates, x, [*COLUMNS[1:], *own]))
+    return [*found, *_judge_runs(runs, expected, factors)][:6]
+
+
+def _judge_runs(rows, expected, factors):
+    """Each row of a run must name its point, whether or not the figure shows all factors."""
+    description = expected.description
+    x = "x" if description.form == "scatter" else description.x
+    names = [*factors, "outcome", "replicate"]
+    by_key = defaultdict(list)
+    for row in rows:
+        by_key[_key(row, names)].append(row)
+    for curve in expected.curves:
+        for run, row in ((each, row) for each in curve.runs for row in each.rows):
+            own = {x: row["x"], "value": row["value"], "runs": 1}
+            own |= {"outcome": curve.outcome, "replicate": run.replicate}
+            choices = (by_key[_key(point | own, names)] for point in run.points)
+            same = next(filter(None, choices), [])
+            compared = [*COLUMNS[1:], *(["x"] if x == "x" else [])]
+            if not same or not _agrees(same.pop(), own, compared):
+                yield Mismatch("CSV: missing run", f"{run.points} {own}")
+    for same in by_key.values():
+        yield from (Mismatch("CSV: unexpected run", str(row)) for row in same)
 
 
 def _judge_rows(rows, expected, factors, x, numbers):

@@ -4,6 +4,8 @@ import itertools
 import random
 from dataclasses import dataclass
 
+from tests.support.figure_oracle.titles import draw_titles, keys_of_values
+
 LEVELS = {
     "dose": (0, 1, 2, 3, 4, 6),
     "size": (10, 20, 40, 100),
@@ -16,6 +18,7 @@ SIZE_FORMULA = "dose * 10"
 """The value of `size` in a part that derives it."""
 SHAPES = ("numbers", "numbers", "stepper", "tables", "events")
 MAX_POINTS = 18
+RESULTS_WITH_TITLES = ("cost", "gain", "cases", "total")
 
 
 @dataclass(frozen=True)
@@ -36,6 +39,7 @@ class Study:
     n_winners: int
     has_bands: bool
     outcomes: dict
+    titles: dict
 
     def overrides(self):
         """Return the parts as `quorumlab.run` takes them."""
@@ -48,7 +52,7 @@ class Study:
         return (
             f"{self.shape} of length {self.length}, parts {self.parts}, defaults {self.defaults}, "
             f"seeds {self.seeds}, failing {self.failing}, missing {self.missing}, "
-            f"bands {self.has_bands}, outcomes {self.outcomes}"
+            f"bands {self.has_bands}, outcomes {self.outcomes}, titles {self.titles}"
         )
 
 
@@ -73,6 +77,8 @@ def draw_study(seed):
     rng = random.Random(f"study {seed}")
     shape = rng.choice(SHAPES)
     design = rng.choice(DESIGNS)
+    if seed % 8 == 5:
+        design = _scenarios
     while True:
         defaults = {name: rng.choice(levels[:3]) for name, levels in LEVELS.items()}
         parts = design(rng, defaults)
@@ -95,7 +101,21 @@ def draw_study(seed):
         n_winners=rng.choice([2, 3, 9, 11]),
         has_bands=shape != "numbers" and rng.random() < 0.3,
         outcomes=dict(list(outcomes.items())[: rng.choice([1, 1, 2])]),
+        titles=_draw_titles(random.Random(f"titles {seed}"), parts, points),
     )
+
+
+def _draw_titles(rng, parts, points):
+    if rng.random() < 0.6:
+        return {}
+    levels = {name: list(dict.fromkeys(point[name] for point in points)) for name in LEVELS}
+    if any([SIZE_FORMULA] in grid.values() for grid in parts.values()):
+        del levels["size"]
+    keys = list(RESULTS_WITH_TITLES)
+    for name, own in (levels | {"part": list(parts)}).items():
+        if len(own) > 1:
+            keys += [name, *keys_of_values(rng, name, own)]
+    return draw_titles(rng, keys)
 
 
 def _distinct_points(parts, defaults):
@@ -191,6 +211,18 @@ def _grid_and_formula(rng, defaults):
         ("scaled", {"dose": rng.choice([doses, [*doses, 6]]), "size": [SIZE_FORMULA]}),
     ]
     return dict(rng.sample(parts, 2))
+
+
+def _scenarios(rng, defaults):
+    """All parts cover one grid, and differ in one or two settings."""
+    swept, *settings = _others(rng, rng.choice([2, 3]))
+    grid = {"dose": _some(rng, "dose", rng.choice([2, 3]))}
+    if rng.random() < 0.5:
+        grid[swept] = _some(rng, swept, 2)
+    return {
+        part: grid | {name: [rng.choice(LEVELS[name][:3])] for name in settings}
+        for part in ["usual", "steady", "rushed", "calm"][: rng.choice([2, 3, 3, 4])]
+    }
 
 
 DESIGNS = (

@@ -1,7 +1,10 @@
 """Run a study and draw its figures, as a user does."""
 
 import quorumlab
+from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.findings.charts.theme import render_chart
+from quorumlab.sim_core.findings.figures.captions import caption_of
+from quorumlab.sim_core.text.math_titles import as_plain
 from tests.support.commands.inline import call
 from tests.support.figure_oracle.models import source_of
 
@@ -22,6 +25,7 @@ def run_study(study, folder):
         *QUICK,
         f"experiment.seeds={list(study.seeds)}",
         *(["output.bands=true"] if study.has_bands else []),
+        *_overrides_of(study.titles),
         model="model.py:model",
         points=study.overrides(),
         outcomes=study.outcomes,
@@ -30,6 +34,21 @@ def run_study(study, folder):
         workspace=folder / "workspace",
         quiet=True,
     )
+
+
+def _overrides_of(titles):
+    """Return titles in Hydra's grammar, in which only a key inside a mapping can have `=`."""
+    quoted = {key: "'" + title.replace("'", r"\'") + "'" for key, title in titles.items()}
+    of_values = [key.replace("=", r"\=") + f":{quoted[key]}" for key in titles if "=" in key]
+    mapping = ["titles={" + ",".join(of_values) + "}"] if of_values else []
+    return [*mapping, *(f"titles.{key}={quoted[key]}" for key in titles if "=" not in key)]
+
+
+def draw_figure(results, description):
+    """Return the Matplotlib figure, and the caption that `quorumlab plot` would print."""
+    fields = description.keywords()
+    figure = results.figure(**fields)
+    return figure, as_plain(caption_of(results._tables(Figure(**fields))))
 
 
 def draw_svg(results, description):

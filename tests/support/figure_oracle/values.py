@@ -47,8 +47,11 @@ def _course(run, name, x, times):
     return np.array(series)[np.searchsorted(run[CLOCK], times, side="right") - 1]
 
 
-def values_of(cell, formula, x=None, times=None):
-    """Return a formula's values in a cell. A formula of settings has one row, even without runs."""
+def values_of(cell, formula, x=None, times=None, *, is_cut=True):
+    """Return a formula's values in a cell. A formula of settings has one row, even without runs.
+
+    With `is_cut`, the values on a clock are those of the times at which the cell has a mean.
+    """
     n_times = 1 if times is None else len(times)
 
     def in_run(run):
@@ -64,7 +67,11 @@ def values_of(cell, formula, x=None, times=None):
     if not results_in(formula):
         return np.array([in_run(None)])
     values = np.array([in_run(run) if run else np.full(n_times, np.nan) for run in cell.runs])
-    return np.where(_is_logged(cell, np.array(times)), values, np.nan) if x == CLOCK else values
+    return (
+        np.where(_is_logged(cell, np.array(times)), values, np.nan)
+        if x == CLOCK and is_cut
+        else values
+    )
 
 
 def _is_logged(cell, times):

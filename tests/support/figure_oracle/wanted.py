@@ -18,6 +18,7 @@ from tests.support.figure_oracle.outlines import (
     stretches,
 )
 from tests.support.figure_oracle.picture import Panel
+from tests.support.figure_oracle.values import is_binary
 
 BANDS_KEY = "bands: 95 % intervals"
 
@@ -32,7 +33,7 @@ class Wanted(NamedTuple):
 
 def wanted_marks(curve, expected, panel):
     wishes = _Wishes(curve, expected, panel, curve.rows.to_dict("records"))
-    return list(getattr(wishes, expected.description.form)())
+    return [*getattr(wishes, expected.description.form)(), *wishes.single_runs()]
 
 
 def claims_intervals(panel):
@@ -63,6 +64,34 @@ class _Wishes:
     def filled(self):
         return [row for row in self.rows if not math.isnan(row["value"])]
 
+    @property
+    def needs_intervals(self):
+        """An error bar that the figure names is needed, whatever the subtitle says."""
+        return self.expected.description.errorbar is not None or claims_intervals(self.panel)
+
+    def single_runs(self):
+        for rows in (run.rows for run in self.curve.runs):
+            if len(rows) > 1:
+                yield self._along("trace", rows, self._has_value, keeps_extremes=True)
+            elif rows:
+                yield Wanted(("run",), _at(rows[0]["x"], rows[0]["value"]), True, rows)
+
+    def bar(self):
+        for row in self.filled:
+
+            def fits(mark, row=row):
+                foot, end = (mark.y, mark.top) if row["value"] >= 0 else (mark.top, mark.y)
+                is_grounded = foot[0].holds(0) or 0 < foot[0].low <= self.panel.foot
+                return mark.x[0].holds(row["x"]) and is_grounded and end[0].holds(row["value"])
+
+            yield Wanted(("bar",), fits, row["value"] != 0, [row])
+        yield from self._intervals(is_joined=False)
+
+    def phases(self):
+        y = self.curve.colour[self.expected.description.color[0]]
+        for row in self.filled:
+            yield Wanted(("tile",), _at(row["x"], y), True, [row])
+
     def line(self):
         x = self.expected.description.x
         is_joined = not any(isinstance(cell.values[x], str) for cell in self.expected.layout.cells)
@@ -73,8 +102,9 @@ class _Wishes:
             if not (is_line and self.curve.is_theory):
                 for row in stretch:
                     yield Wanted(("dot",), _at(row["x"], row["value"]), not is_line, [row])
-        yield from self._intervals(is_joined=is_joined)
-        if not self.curve.is_theory:
+        has_bands = any(mark.kind == "band" for mark in self.panel.marks)
+        yield from self._intervals(is_joined=is_joined and has_bands)
+        if not self.curve.is_theory and self.expected.description.kind != "runs":
             yield from self._runs()
 
     def course(self):
@@ -89,7 +119,7 @@ class _Wishes:
             yield from self._intervals(is_joined=True, ends=("q1", "q3"))
 
     def scatter(self):
-        is_claimed = claims_intervals(self.panel)
+        is_claimed = self.needs_intervals
         for row in self.filled:
             yield Wanted(("dot",), _at(row["x"], row["value"]), True, [row])
             yield self._range(row, "low", "high", is_required=is_claimed)
@@ -158,7 +188,7 @@ class _Wishes:
                     )
 
     def _intervals(self, *, is_joined, ends=("low", "high")):
-        is_claimed = claims_intervals(self.panel)
+        is_claimed = self.needs_intervals
 
         def has_ends(mark, row, index):
             return self._has_ends(mark, index, row[ends[0]], row[ends[1]])
@@ -196,7 +226,7 @@ class _Wishes:
             def fits(mark, rows=rows):
                 return is_among(mark, rows, partial(has_ends, mark), in_steps=in_steps)
 
-            is_required = claims_intervals(self.panel) and max(map(len, group)) > reach
+            is_required = self.needs_intervals and max(map(len, group)) > reach
             yield Wanted(("band",), fits, is_required, rows)
             yield from [Wanted(("band", "range"), fits, False, rows)] * len(group)
 
@@ -208,12 +238,14 @@ class _Wishes:
         return Wanted(("range",), fits, is_required and is_visible, [row])
 
     def _has_ends(self, mark, index, low, high):
-        """An interval may be cut at 0, and at the foot of a logarithmic axis."""
+        """An interval may be cut at 0, at 1 if it is of a share, and at the foot of a logarithmic axis."""
         seen = mark.y[index]
         is_at_zero = low < 0 and self.curve.is_never_negative and seen.holds(0)
         is_at_foot = low < seen.low <= self.panel.foot
         is_cut = (is_at_zero or is_at_foot) and self.expected.description.form != "box"
-        return (seen.holds(low) or is_cut) and mark.top[index].holds(high)
+        is_share = is_binary(self.curve.outcome) and not self.expected.description.relative_to
+        is_at_one = high > 1 and is_share and mark.top[index].holds(1)
+        return (seen.holds(low) or is_cut) and (mark.top[index].holds(high) or is_at_one)
 
     @staticmethod
     def _has_value(mark, row, index):

@@ -20,19 +20,21 @@ class Axis:
     labels: tuple
     has_ticks: bool
 
-    def scale(self, length):
+    def scale(self, length, notes):
         is_numeric = all(number_in(label) is not None for _, label in self.labels if label)
         if not (self.has_ticks and is_numeric):
             return Categories(self.labels)
         ends = (self.start, self.start + length)
-        return fit_scale(self.labels, ends, says_log="log scale" in self.title)
+        note = f"{'horizontal' if self.direction == 'x' else 'vertical'} axis is logarithmic"
+        return fit_scale(self.labels, ends, says_log="log scale" in self.title or note in notes)
 
 
-def read_axes(root):
-    return [_axis(group) for group in root.items("role-axis") if group.items("role-axis-label")]
+def read_axes(root, glossary):
+    groups = [group for group in root.items("role-axis") if group.items("role-axis-label")]
+    return [_axis(group, glossary) for group in groups]
 
 
-def _axis(group):
+def _axis(group, glossary):
     labels = group.items("role-axis-label")
     ticks = group.items("role-axis-tick")
     is_below = all(label.y > group.y and label.x >= group.x - 1 for label in labels)
@@ -46,12 +48,14 @@ def _axis(group):
         ]
         baseline = round((min(gaps) + max(gaps)) / 2 + 1e-6) if direction == "y" else 0
         positions = [position - baseline for position in positions]
+    texts = [glossary.read(f"{direction} label", label.shown_text) for label in labels]
+    title = " ".join(title.text for title in group.items("role-axis-title"))
     return Axis(
         direction=direction,
         start=getattr(group, direction) - CRISP_PIXELS,
         side=getattr(group, other),
-        title=" ".join(title.text for title in group.items("role-axis-title")),
-        labels=tuple(zip(positions, (label.shown_text for label in labels), strict=True)),
+        title=glossary.read(direction, title),
+        labels=tuple(zip(positions, texts, strict=True)),
         has_ticks=bool(ticks),
     )
 

@@ -128,7 +128,3 @@ def radius_of(symbol):
     corners = re.findall(NUMBER, re.split("[Ah]", symbol.attributes["d"])[0])
     outline = symbol.number("stroke-width") if rgb(symbol.attributes.get("stroke")) else 0
     return max(abs(float(number)) for number in corners) + outline / 2
-
-
-def is_neutral(colour):
-    return max(colour) - min(colour) < 25

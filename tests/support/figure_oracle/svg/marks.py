@@ -3,12 +3,12 @@
 import re
 from dataclasses import dataclass, field
 
+from tests.support.figure_oracle.keys import is_neutral
 from tests.support.figure_oracle.picture import Mark, Reading, Unreadable, number_in
 from tests.support.figure_oracle.scales import PRECISION_PIXELS, Categories
 from tests.support.figure_oracle.svg.elements import (
     colour_of,
     dash_of,
-    is_neutral,
     pieces,
     radius_of,
     rectangle,
@@ -22,6 +22,8 @@ BOX_PIXELS = 3
 """A line that is thicker than this is a box."""
 RUN_PIXELS = 3
 """A dot with a smaller radius is a single run."""
+TRACE_PIXELS = 1
+"""A line that is no thicker is a single run."""
 
 
 @dataclass(frozen=True)
@@ -33,14 +35,14 @@ class MarkReader:
     key: object
     flaws: list
     _boxes: dict = field(default_factory=dict)
-    """The looks of the boxes by their x position. A white median belongs to the box beneath it."""
+    """The looks of boxes and bars by their x position. A median or an error bar belongs to the one there."""
 
     def read(self):
         readers = {
             "mark-area": self._bands,
             "mark-line": self._lines,
-            "mark-rule": self._rule,
             "mark-rect": self._rectangle,
+            "mark-rule": self._rule,
             "mark-symbol": self._symbol,
             "mark-text": self._text,
         }
@@ -54,7 +56,7 @@ class MarkReader:
         )
 
     def _mark(self, kind, xs, ys, look, tops=(), value=None):
-        if kind in ("dot", "line", "median", "run"):
+        if kind in ("dot", "line", "median", "run", "trace"):
             self._check_readable([] if kind == "run" else xs, ys)
         x_pixels = JITTER_PIXELS if kind == "run" else PRECISION_PIXELS
         return Mark(
@@ -84,9 +86,10 @@ class MarkReader:
 
     def _lines(self, path):
         look = {"colour": colour_of(path), "dash": dash_of(path)}
+        kind = "trace" if path.number("stroke-width") <= TRACE_PIXELS else "line"
         for piece in pieces(path):
             if len(piece) > 1:
-                yield self._mark("line", *zip(*piece, strict=True), look)
+                yield self._mark(kind, *zip(*piece, strict=True), look)
 
     def _bands(self, path):
         """A band goes out along one edge and back along the other. Without width it is invisible."""
@@ -105,11 +108,13 @@ class MarkReader:
         xs = sorted([line.x, line.x + line.number("x2")])
         top, low = sorted([line.y, line.y + line.number("y2")])
         if line.number("stroke-width", 1) > BOX_PIXELS:
-            self._boxes[round(line.x, 2)] = look
+            self._boxes[round(line.x, 1)] = look
             yield self._mark("box", xs[:1], [low], look, [top])
         elif xs[0] != xs[1]:
             yield self._mark("span", xs, [low], look)
         elif top != low:
+            if is_neutral(look["colour"]):
+                look = self._boxes.get(round(line.x, 1), look)
             yield self._mark("range", xs[:1], [low], look, [top])
 
     def _rectangle(self, path):
@@ -117,8 +122,12 @@ class MarkReader:
         middle = [left + width / 2]
         colour = colour_of(path)
         if not isinstance(self.y_scale, Categories):
+            look = {"colour": colour, "opacity": path.opacity}
+            self._boxes[round(middle[0], 1)] = look
             if height > 0:
-                yield self._mark("bar", middle, [top + height], {"colour": colour}, [top])
+                yield self._mark("bar", middle, [top + height], look, [top])
+        elif self.legends:
+            yield self._mark("tile", middle, [top + height / 2], {"colour": colour})
         elif not is_neutral(colour):
             if self.key is None:
                 raise Unreadable("a heat map has no key")
@@ -131,9 +140,9 @@ class MarkReader:
     def _symbol(self, path):
         look = {"colour": colour_of(path), "shape": shape_of(path)}
         kind = "run" if radius_of(path) < RUN_PIXELS else "dot"
-        if rgb(path.attributes.get("fill")) == (255, 255, 255) and round(path.x, 2) in self._boxes:
+        if rgb(path.attributes.get("fill")) == (255, 255, 255) and round(path.x, 1) in self._boxes:
             kind = "median"
-            look = self._boxes[round(path.x, 2)]
+            look = self._boxes[round(path.x, 1)]
         if look["colour"] is not None:
             yield self._mark(kind, [path.x], [path.y], look)
 

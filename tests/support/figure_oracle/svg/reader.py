@@ -12,16 +12,19 @@ FOOT_PIXELS = 14
 """A panel has some padding below its lowest value."""
 
 
-def read_svg(svg):
+def read_svg(svg, glossary):
     """Return what a reader sees.
 
     Raises:
         Unreadable: An axis or a legend does not tell what the marks are.
     """
     root = parse(svg)
-    axes = read_axes(root)
-    legends = read_symbols(root)
-    keys = read_keys(root)
+    axes = read_axes(root, glossary)
+    legends = read_symbols(root, glossary)
+    keys = read_keys(root, glossary)
+    for role, name in (("heading", "role-title-text"), ("notes", "role-title-subtitle")):
+        for text in root.items(name):
+            text.text = glossary.read(role, text.text)
     (whole,) = root.items("role-frame")
     has_dashed_lines = any(map(dash_of, root.items("mark-line")))
     flaws = [flaw for each in legends for flaw in each.flaws(has_dashed_lines=has_dashed_lines)]
@@ -80,8 +83,9 @@ def _panel(frame, whole, axes, legends, keys, flaws):
     if any(shape.text == "×" for shape in frame.items("role-mark")):  # crosses need no y axis
         axes = [*axes, Axis("y", frame.y, -math.inf, "", ((frame.y, "×"),), has_ticks=False)]
     y_axis = axis_of(frame, "y", axes)
-    x_scale = x_axis.scale(width)
-    y_scale = y_axis.scale(height)
+    notes = "; ".join(text for each in groups for text in _own_texts(each, "role-title-subtitle"))
+    x_scale = x_axis.scale(width, notes)
+    y_scale = y_axis.scale(height, notes)
     right = [key for key in keys if key.left > frame.x] or keys
     key = min(
         right, key=lambda key: math.dist((key.left, key.top), (frame.x, frame.y)), default=None
@@ -89,9 +93,7 @@ def _panel(frame, whole, axes, legends, keys, flaws):
     marks = MarkReader(frame, x_scale, y_scale, legends, key, flaws).read()
     return Panel(
         headings=_headings(frame, whole),
-        notes="; ".join(
-            text for each in groups for text in _own_texts(each, "role-title-subtitle")
-        ),
+        notes=notes,
         x_title=x_axis.title,
         y_title=y_axis.title,
         marks=marks,
