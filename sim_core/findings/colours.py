@@ -12,7 +12,7 @@ TABLEAU = (
     "#9ecae9", "#ffbf79", "#88d27a", "#ff9d98", "#d6a5c9", "#d8b5a5", "#83bcb6", "#f2cf5b", "#fcbfd2", "#bab0ac",
 )  # fmt: skip
 """Vega's scheme `tableau20`, with its strong colours first."""
-IN_PRINT = ("#1a7fc1", "#eeab33", "#5a1338", "#3dbb91", "#6b3a96", "#a6d6f0", "#d55e00")
+IN_PRINT = ("#1a7fc1", "#eeab33", "#5a1338", "#3dbb91", "#6b3a96", "#9ccfee", "#d55e00")
 """The colours of figures for a paper. The first six also differ in their lightness, for a grey print."""
 REST = ("#d4d7db", "#8c9196", "#55595e")
 """The greys of what is none of a category's values, such as the runs without one."""

@@ -17,7 +17,10 @@ def caption_of(tables: Sequence[FigureTable]) -> str:
     per point: 10."
     """
     sentences = [_what(tables)]
-    notes = [[*map(_without_mean_of_one, table.notes), *_on_scales(table)] for table in tables]
+    notes = [
+        [*map(_without_mean_of_one, table.notes), *_on_scales(table), *_on_threshold(table)]
+        for table in tables
+    ]
     shared = [note for note in notes[0] if all(note in own for own in notes)]
     sentences += shared
     for table, own in zip(tables, notes, strict=True):
@@ -57,6 +60,12 @@ def _quantities(table: FigureTable) -> str:
     if table.quantities and axis.is_titled and table.kind != "phases":
         return f"{axis.name}, for {table.quantities},"
     return table.quantities or axis.full_name
+
+
+def _on_threshold(table: FigureTable) -> list[str]:
+    if table.threshold is None:
+        return []
+    return [f"the white line divides the cells above {table.threshold:g} from the others"]
 
 
 def _on_scales(table: FigureTable) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
@@ -43,6 +44,8 @@ CROWDED = 0.02
 """An axis is logarithmic if most means would lie within this share of a linear one."""
 WIDEST = 3.0
 """Intervals are left out if one is this many times as wide as the range of all runs, as with two runs."""
+FEWEST_FOR_A_LINE = 5
+"""In a smaller heat map, chance alone often gives one border."""
 MISSING = "×: values are missing"
 
 
@@ -163,7 +166,28 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         on_intervals=display.on_intervals if kind == "curves" and not is_pooled else "",
         on_runs=display.on_runs,
         shows_groups=display.shows_groups and not is_pooled,
+        threshold=_threshold(subject, rows) if kind == "map" else None,
     )
+
+
+def _threshold(subject: Subject, rows: pd.DataFrame) -> float | None:
+    """Return 0 if a heat map has a region of each sign. Noise around 0 has no regions, but many borders."""
+    found = subject.arrangement
+    assert found.x is not None
+    if not all(found.layout.factors[axis].is_number for axis in (found.x, *found.colors)):
+        return None
+    cells = rows["cell"].to_numpy()
+    codes = found.layout.codes[cells]
+    places = [*codes[:, found.panels].T, found.color_codes[cells], codes[:, found.x]]
+    signs = np.full([own.max() + 1 for own in places], np.nan)
+    signs[tuple(places)] = np.sign(rows["value"])
+    if not ((signs < 0).any() and (signs > 0).any()):
+        return None
+    is_positive = np.where(np.isnan(signs), np.nan, signs > 0)
+    n_borders = sum(np.nansum(np.abs(np.diff(is_positive, axis=axis))) for axis in (-1, -2))
+    *panels, height, width = signs.shape
+    is_one_line = n_borders <= math.prod(panels) * (height + width)
+    return 0.0 if is_one_line and min(height, width) >= FEWEST_FOR_A_LINE else None
 
 
 def map_title(subject: Subject) -> str:

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from quorumlab.sim_core.analysis.comparison.factors import PointResult, points_of
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
@@ -19,7 +21,7 @@ from quorumlab.sim_core.analysis.records import (
     metric_names,
     settings_by_label,
 )
-from quorumlab.sim_core.analysis.series import stored_series
+from quorumlab.sim_core.analysis.series import series_of, stored_series
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.findings.words import Words
 from quorumlab.sim_core.metrics.meanings import Meanings
@@ -85,6 +87,22 @@ class Source:
         """The metrics that stand for the last value of several steps."""
         has_steps = self.ledger is not None and any(run.horizon > 1 for run in self.finished)
         return stored_series(self.ledger, self.finished[:1]) if self.ledger and has_steps else ()
+
+    def is_last_value(self, metric: str) -> bool:
+        """Return whether a metric is the last of several values, such as the last row of a table."""
+        if metric in self.series or any(metric in run.courses for run in self.finished):
+            return True
+        examples = self.finished[:1]
+        if self.ledger is None or not examples or examples[0].horizon > 1:
+            return False
+        # A function's single numbers are stored as series too, so only their lengths tell.
+        stored = stored_series(self.ledger, examples).get(metric)
+        if stored is None:
+            return False
+        found = (
+            own.get(stored, np.empty(0)) for _, own in series_of(self.ledger, examples, {stored})
+        )
+        return any(np.count_nonzero(~np.isnan(values)) > 1 for values in found)
 
     @property
     def outcomes(self) -> list[str]:

@@ -82,6 +82,8 @@ class FigureTable:
     """With `kind: runs`, rows like `rows` for the single runs, with their `replicate`."""
     quantities: str = ""
     """What the entries are, for the caption, if the axis does not say it."""
+    threshold: float | None = None
+    """In a heat map, the value at which a line divides the cells, such as 0 between growth and decline."""
     title_of_entries: str = ""
     """The words above the legend of the entries."""
 

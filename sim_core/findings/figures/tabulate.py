@@ -120,7 +120,9 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     title = some(list(figure.y or names))
     if not any(r.metrics.get(n) is not None for r in runs if r.label in labels for n in results):
         raise UserError(f"no run of these points has a value of {title}")
-    notes = tuple(values.what_it_is(name, runs, source.series) for name in (*across, *results))
+    notes = tuple(
+        values.what_it_is(name, runs, source.is_last_value) for name in (*across, *results)
+    )
     is_whole = has_phases or (figure.kind == "shares" and category is not None)
     if category is not None and is_whole:
         runs, entries = values.with_rest(runs, entries, category, labels)
@@ -143,6 +145,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
         return with_dots(over_factors(plain, "curves"), subject)
     if figure.kind == "bar":
         return over_factors(subject, "columns")
+    if figure.kind in ("box", "ecdf"):
+        _expect_several_values(subject)
     if figure.kind == "box":
         return distributions.boxes(subject)
     if figure.kind == "ecdf":
@@ -152,6 +156,19 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if figure.kind == "heatmap":
         return phases(subject) if has_phases else over_factors(subject, "map")
     return over_factors(subject, "curves" if arrangement.layout.is_grid else "scatter")
+
+
+def _expect_several_values(subject: Subject) -> None:
+    """Refuse the distribution of one run's list, of which a figure would show only the last value."""
+    runs = subject.source.finished
+    name = subject.entries[0].name
+    are_single = len({run.label for run in runs}) == len(runs) and not subject.is_pooled.any()
+    if are_single and runs[0].horizon == 1 and subject.source.is_last_value(name):
+        raise UserError(
+            f"a distribution has one value of each run, here the last row of {name}, and each point "
+            "has a single run. To draw all rows, make the figure a function, and use results.table "
+            "or results.steps"
+        )
 
 
 def _title(names: Sequence[str], figure: Figure, source: Source) -> str:

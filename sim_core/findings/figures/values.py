@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -145,10 +145,10 @@ def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
     return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
 
 
-def what_it_is(name: str, runs: Sequence[RunRecord], series: Container[str]) -> str:
+def what_it_is(name: str, runs: Sequence[RunRecord], is_last_value: Callable[[str], bool]) -> str:
     """Return what the name of a value leaves open, such as `peak = max(ill)`, or an empty string."""
     definition = meanings_of(runs).defined.get(name)
     metric = name if definition is None else definition.formula
-    is_last = metric in series or any(metric in run.courses for run in runs)
+    is_last = is_last_value(metric)
     words = f"{metric} at the last step" if is_last else metric
     return f"{name} = {words}" if metric != name else words if is_last else ""

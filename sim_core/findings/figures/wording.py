@@ -17,7 +17,6 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
-from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.config.figures import Figure
@@ -126,7 +125,8 @@ def with_words(table: FigureTable, figure: Figure, source: Source) -> FigureTabl
     if is_group:
         quantities = of_group if table.kind == "phases" else f"the values of {of_group}"
     elif len(entries) > 1:
-        quantities = some([entry.label for entry in entries])
+        *others, last = (entry.label for entry in entries)
+        quantities = f"{', '.join(others)} and {last}"
     if is_group and not is_stack and entries[0].name.startswith(f"{figure.y[0]}="):
         name = axis.name.replace(OF_SEVERAL, "share of the runs", 1) if entries[1:] else axis.name
         table = replace(table, **{along: replace(axis, name=name)})  # type: ignore[arg-type]

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import matplotlib as mpl
+import numpy as np
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.collections import LineCollection
@@ -56,17 +57,15 @@ def add_legend(
             legend = axes.legend(handles, labels, **_titled(title, room))
             legend.set_in_layout(False)
             figure.draw_without_rendering()
-            if _is_free(axes, legend.get_window_extent()):
+            if _is_free(axes, legend.get_window_extent().padded(2)):
                 return 0
             legend.remove()
     is_of_figure = is_shared and len(panels) > 1
     if is_of_figure:
         room = characters_in(figure.get_figwidth(), "legend.fontsize")
     labels = [lettered(look.label, room - HANDLE) for look in entries]
-    longest = max(len(as_plain(look.label)) for look in entries)
-    n_rows = math.ceil(len(entries) / max(1, (room + 2) // (longest + HANDLE)))
     options = _titled(title, room) | {
-        "ncols": math.ceil(len(entries) / n_rows),
+        "ncols": _n_columns(entries, room),
         "alignment": "center",
     }
     if is_of_figure:
@@ -76,6 +75,17 @@ def add_legend(
         place = {"loc": "lower center", "bbox_to_anchor": (0.5, above), "borderaxespad": 0.2}
         legend = panels[0].legend(handles, labels, **place, **options)
     return float(legend.get_window_extent().height / figure.dpi)
+
+
+def _n_columns(entries: Sequence[Look], room: int) -> int:
+    """Return the columns of the lowest legend that is at most so many characters wide."""
+    lengths = [len(as_plain(look.label)) for look in entries]
+    for n_rows in range(1, len(entries)):
+        n_columns = math.ceil(len(entries) / n_rows)
+        columns = np.array_split(lengths, n_columns)  # as Matplotlib fills them
+        if sum(column.max() + HANDLE for column in columns) <= room + 4:
+            return n_columns
+    return 1
 
 
 def _titled(title: str, room: int) -> dict[str, Any]:

@@ -138,7 +138,15 @@ class Looks:
 
     @cached_property
     def _dashes_of_colours(self) -> list[Any]:
-        return list(map(_dashes, _apart_in_grey(self._colours, len(DASHES))))
+        """The dashes of each colour, or of each entry if there is no colour.
+
+        On a noisy time course, dashes look like gaps. It has them only if its colour is not enough in grey.
+        """
+        colours = self._colours_of_entries if self._color is None else self._colours
+        n_usual = 1 if self.table.kind == "courses" else len(DASHES)
+        if self._color is None and (n_usual > 1 or any(e.is_theory for e in self.table.entries)):
+            return list(map(_dashes, range(len(colours))))
+        return list(map(_dashes, _apart_in_grey(colours, n_usual)))
 
     @cached_property
     def _colours_of_entries(self) -> list[Any]:
@@ -153,7 +161,12 @@ class Looks:
         own = self.table.entries[entry]
         if factor is None:
             hatch = self._hatches[entry]
-            look = Look(self._colours_of_entries[entry], _dashes(entry), _marker(entry), hatch)
+            look = Look(
+                self._colours_of_entries[entry],
+                self._dashes_of_colours[entry],
+                _marker(entry),
+                hatch,
+            )
             return self._of_theory(look, entry)._replace(label=own.label)
         if colour == ALL_COLOURS:
             return self._of_theory(self._of_entry(entry), entry)

@@ -7,11 +7,14 @@ much on both, they stand at 0, 1, 2 and so on.
 
 from __future__ import annotations
 
+from typing import Any
+
 import matplotlib as mpl
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.cm import ScalarMappable
+from matplotlib.collections import LineCollection
 from matplotlib.colors import ListedColormap, Normalize
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
@@ -22,6 +25,7 @@ from quorumlab.sim_core.findings.plotting.looks import NEUTRAL, Looks
 from quorumlab.sim_core.findings.plotting.marks import MOST_AS_VECTORS, fill_of
 from quorumlab.sim_core.findings.plotting.scales import norm_of, place_names, place_numbers
 
+BORDER: dict[str, Any] = {"color": "white", "linewidth": 1.2}
 NARROWEST = 0.5
 """The least `_evenness` of values that stand at their true places."""
 
@@ -65,6 +69,10 @@ def draw_map(
     # Without edges in their own colour, viewers of PDF show white lines between the cells.
     edges = {"edgecolors": "face", "linewidth": 0.2, "rasterized": values.size > MOST_AS_VECTORS}
     axes.pcolormesh(x_edges, y_edges, values, cmap=shades.cmap, norm=shades.norm, **edges)
+    if table.threshold is not None:
+        _draw_border(
+            axes, x_edges, y_edges, np.where(np.isnan(values), np.nan, values > table.threshold)
+        )
     axes.set(xlim=x_edges[[0, -1]], ylim=y_edges[[0, -1]])
     if not found.color.is_number:  # names are read from the top
         axes.set_ylim(y_edges[-1], y_edges[0])
@@ -74,6 +82,15 @@ def draw_map(
     if is_lost.any():
         cross = {"color": NEUTRAL, "markeredgecolor": "white", "markeredgewidth": 0.4}
         axes.plot(x[across[is_lost]], y[down[is_lost]], "X", markersize=5, **cross)
+
+
+def _draw_border(axes: Axes, x: Values, y: Values, is_above: Values) -> None:
+    """Draw the edges between cells above and below a threshold. A contour would claim values between them."""
+    upright = np.argwhere(np.abs(np.diff(is_above, axis=1)) == 1)
+    level = np.argwhere(np.abs(np.diff(is_above, axis=0)) == 1)
+    edges = [[(x[k + 1], y[j]), (x[k + 1], y[j + 1])] for j, k in upright]
+    edges += [[(x[k], y[j + 1]), (x[k + 1], y[j + 1])] for j, k in level]
+    axes.add_collection(LineCollection(edges, label="_threshold", capstyle="projecting", **BORDER))
 
 
 def _cells(axes: Axes, name: str, factor: Factor, inches: float) -> tuple[Values, Values]:

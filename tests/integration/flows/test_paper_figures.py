@@ -321,3 +321,15 @@ def test_function_appears_in_prefect_and_mlflow():
     assert any(shown in text for text in artifacts)
     logged = [path for path in Path("workspace").rglob("limit.png") if "artifacts" in path.parts]
     assert [path.read_bytes() for path in logged] == [picture]
+
+
+def test_last_row_of_a_table_is_called_so_and_its_distribution_needs_several_runs(tmp_path):
+    model = "def f(a=1):\n    return {'n': a, 'fish': [{'mass': a * k} for k in (3, 1, 2)]}"
+    study = 'model: m.py:f\npoints: {g: ["parameters.a=1,2"]}\noutcomes: {count: n}'
+    with chdir(tmp_path):
+        write({"m.py": model, "conf/study/s.yaml": study})
+        assert run("experiment.replicates=1", "output.plots=false").code == 0
+        assert "fish.mass at the last step" in call("plot", "--x", "a", "--y", "fish.mass").out
+        assert "last step" not in call("plot", "--x", "a", "--y", "n").out
+        refused = call("plot", "--x", "a", "--y", "fish.mass", "--kind", "box").err
+    assert "To draw all rows, make the figure a function" in refused

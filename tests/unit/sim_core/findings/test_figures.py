@@ -17,6 +17,7 @@ from quorumlab.sim_core.findings.charts.theme import render_chart
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.table import extreme_steps
 from quorumlab.sim_core.findings.figures.tabulate import tables_of
+from quorumlab.sim_core.findings.plotting.assembly import figure_of
 from tests.support.statistics.sweeps import grid, runs_of
 
 GOSSIP = grid(rule=["gossip"], fanout=[2, 4], churn=[0, 1, 2])
@@ -290,3 +291,20 @@ def test_negative_outliers_are_numbers_in_the_csv():
     runs = runs_of(lambda seed, **_: {"y": -50.0 * (seed == 0) + seed / 10}, grid(a=[1, 2]), 9)
     chart = draw(Figure(x="a", y="y", kind="box"), Source(runs))
     assert pd.read_csv(io.StringIO(csv_of(chart)))["outliers"].tolist() == [-50, -50]
+
+
+@pytest.mark.parametrize(
+    ("value", "threshold"),
+    [
+        (lambda a, b: a + b - 4.5, 0),
+        (lambda a, b: (-1.0) ** (a + b), None),
+        (lambda a, b: a + b + 1, None),
+    ],
+)
+def test_heat_map_marks_one_border_between_signs(tmp_path, value, threshold):
+    runs = runs_of(lambda seed, a, b: {"y": value(a, b)}, grid(a=range(5), b=range(5)), 1)
+    tables = tables_of(Figure(x="a", color="b", y="y", kind="heatmap"), Source(runs))
+    _, *lines = figure_of(tables, tmp_path).axes[0].collections
+    assert tables[0].threshold == threshold
+    middles = [edge.mean(axis=0).sum() for line in lines for edge in line.get_segments()]
+    assert middles == ([] if threshold is None else [4.5] * 8)
