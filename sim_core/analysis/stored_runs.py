@@ -29,8 +29,8 @@ from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
-from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.config.outcomes import definitions_in
+from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, directed, from_json
