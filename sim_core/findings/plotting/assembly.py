@@ -162,9 +162,9 @@ def _draw_table(
         setattr(axes, DESCRIBED, [*getattr(axes, DESCRIBED, ()), Described(table, new)])
     if shades is None:
         _set_limits(every[0], table)
-        scales.drop_close_ticks(every[0].yaxis, size[1])
+        scales.fit_logarithmic_ticks(every[0].yaxis, size[1])
     if table.arrangement.x is None:
-        scales.drop_close_ticks(every[0].xaxis, size[0])
+        scales.fit_logarithmic_ticks(every[0].xaxis, size[0])
     scales.keep_numbers_apart(every[0].xaxis, size[0])
     height = size[1] * len({slot.row for slot in slots})
     if table.kind == "map" and shades is not None:

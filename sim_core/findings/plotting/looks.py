@@ -216,6 +216,7 @@ class Looks:
             [own for own in (table.rows, table.run_rows) if own is not None and len(own)]
         )
         rows = rows[rows["value"] > 0 if "top" in rows else rows["value"].notna()]
+        rows = rows.dropna(subset="x") if table.kind == "pairs" else rows
         entries = sorted(set(rows["entry"]))
         if self._color is None:
             has_key = len(table.entries) > 1 or table.kind in ("bars", "areas", "phases")

@@ -13,7 +13,7 @@ from matplotlib.axis import Axis as DrawnAxis
 
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.events import Values
-from quorumlab.sim_core.findings.figures.axes import Axis
+from quorumlab.sim_core.findings.figures.axes import Axis, number_axis
 from quorumlab.sim_core.findings.plotting.lettering import characters_in, lettered
 from quorumlab.sim_core.text.math_titles import as_plain
 
@@ -131,12 +131,14 @@ def keep_numbers_apart(drawn: DrawnAxis, inches: float) -> None:
         locator.set_params(nbins=max(2, room // (longest + 3)))
 
 
-def drop_close_ticks(drawn: DrawnAxis, inches: float) -> None:
-    """Remove the ticks of a logarithmic axis whose labels would touch. Call this once it has its limits."""
+def fit_logarithmic_ticks(drawn: DrawnAxis, inches: float) -> None:
+    """Spread the ticks of a logarithmic axis between its final limits, and remove those that would touch."""
     if drawn.get_scale() == "linear" or not isinstance(
         drawn.get_major_locator(), ticker.FixedLocator
     ):
         return
+    if drawn.get_scale() == "log":  # error bars and the feet of bars may have widened it
+        set_ticks(drawn, number_axis("", np.array(drawn.get_view_interval()), is_log=True))
     ticks = drawn.get_majorticklocs()
     scaled = drawn.get_transform().transform
     room = characters_in(inches, "xtick.labelsize") / np.ptp(scaled(drawn.get_view_interval()))
