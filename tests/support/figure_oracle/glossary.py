@@ -58,7 +58,8 @@ class Glossary:
         return [*self._names_in_place_of_titles(), *self._titles_of_roles()]
 
     def _names_in_place_of_titles(self):
-        formulas = [spoken(entry) for entry in self._description.y if entry not in self._titles]
+        formulas = [entry for entry in self._description.y if entry not in self._titles]
+        formulas += [spoken(entry) for entry in formulas]
         formulas.sort(key=len, reverse=True)
         for role, text in self._seen:
             if any(title in text for title in self._replaced):

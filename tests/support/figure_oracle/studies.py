@@ -115,7 +115,9 @@ def _draw_titles(rng, parts, points):
     for name, own in (levels | {"part": list(parts)}).items():
         if len(own) > 1:
             keys += [name, *keys_of_values(rng, name, own)]
-    return draw_titles(rng, keys)
+    titles = draw_titles(rng, keys)
+    # The title of a value needs an override with a mapping, in which `${...}` is an interpolation.
+    return {key: title for key, title in titles.items() if not ("=" in key and "${" in title)}
 
 
 def _distinct_points(parts, defaults):

@@ -137,6 +137,7 @@ def _line(line):
     if marker != ".":
         of_dots["shape"] = marker
     per_value = 2 if line.get_drawstyle().startswith("steps") else 1
+    line.recache()  # drawing its markers has left the line with a path without steps
     vertices = _pixels(line, line.get_path())
     for piece in _pieces(points):
         has_line = is_joined and len(piece) > 1
