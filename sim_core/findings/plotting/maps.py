@@ -21,11 +21,15 @@ from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.axes import has_axis, number_axis
 from quorumlab.sim_core.findings.figures.table import FigureTable
+from quorumlab.sim_core.findings.plotting.lettering import characters_in
 from quorumlab.sim_core.findings.plotting.looks import NEUTRAL, Looks
 from quorumlab.sim_core.findings.plotting.marks import MOST_AS_VECTORS, fill_of
 from quorumlab.sim_core.findings.plotting.scales import norm_of, place_names, place_numbers
+from quorumlab.sim_core.text.math_titles import as_plain
 
 BORDER: dict[str, Any] = {"color": "white", "linewidth": 1.2}
+USUAL_LABEL = 4
+"""The characters of a row's label for which a panel's margin has room."""
 NARROWEST = 0.5
 """The least `_evenness` of values that stand at their true places."""
 
@@ -51,7 +55,10 @@ def draw_map(
     found = table.arrangement
     assert found.x is not None
     assert found.color is not None
-    x, x_edges = _cells(axes, "x", found.layout.factors[found.x], size[0])
+    longest = max(len(as_plain(found.color.label(level))) for level in found.color.levels)
+    beside = max(0, longest - USUAL_LABEL) / characters_in(1, "ytick.labelsize")
+    width = max(size[0] - beside, size[0] / 3)
+    x, x_edges = _cells(axes, "x", found.layout.factors[found.x], width)
     y, y_edges = _cells(axes, "y", found.color, size[1])
     across = found.layout.codes[rows["cell"], found.x]
     down = found.color_codes[rows["cell"]]

@@ -21,6 +21,8 @@ LINEAR_PART = 0.4
 """The length of the linear part of a `symlog` axis, in powers of ten."""
 MOST_LEVEL_TICKS = 8
 SLANT = 35
+BETWEEN_MARGINS = 0.7
+"""About the share of a panel's room that its values span, if long labels reach beyond its ends."""
 
 
 def set_scale(axes: Axes, name: str, axis: Axis) -> None:
@@ -72,8 +74,9 @@ def place_numbers(axes: Axes, name: str, factor: Factor, axis: Axis, inches: flo
     if factor.titles_of_values or has_room:
         drawn.set_ticks(levels, [lettered(_with_minus(label)) for label in labels])
         drawn.set_minor_locator(ticker.NullLocator())
-        width = characters_in(narrowest * inches, "xtick.labelsize") - 1
-        if name == "x" and max(len(as_plain(label)) for label in labels) > width and not has_room:
+        width = characters_in(narrowest * inches * BETWEEN_MARGINS, "xtick.labelsize") - 1
+        longest = max(len(as_plain(label)) for label in labels)
+        if name == "x" and factor.titles_of_values and longest > width:
             _slant(drawn, width)
     elif axis.scale == "linear" and (levels == levels.round()).all():
         use_whole_ticks(drawn)
