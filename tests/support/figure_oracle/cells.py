@@ -65,10 +65,12 @@ def lay_out(all_cells, description, *, averages_parts=False):
         if not _is_balanced(cells, name, names) and any(_varies(curve, name) for curve in curves)
     )
     replaced = replaced_settings(all_cells)
-    has_choice = shown.isdisjoint(replaced) and not {*unbalanced}.isdisjoint(replaced)
-    if has_choice:
+    has_parts = "part" in shown or shown.isdisjoint(replaced)
+    is_by_parts = has_parts and not {*unbalanced}.isdisjoint(replaced)
+    has_choice = is_by_parts and "part" not in shown
+    if is_by_parts:
         unbalanced = tuple(name for name in unbalanced if name not in replaced)
-        unbalanced += () if averages_parts else ("part",)
+        unbalanced += ("part",) if has_choice and not averages_parts else ()
     if description.form not in ("heatmap", "phases", "shares"):
         return Layout(cells, colour + unbalanced, facet, n_left_out, "", False, has_choice)
     # One factor may settle another, so that fewer facets would be enough.

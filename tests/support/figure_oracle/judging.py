@@ -57,8 +57,11 @@ def _heads(panel, key):
     return not key or all(names_values(heading, key) for heading in panel.headings)
 
 
-def judge_reading(picture):
-    """Return the mismatches within a picture, whatever it is meant to show."""
+def judge_reading(picture, expected):
+    """Return the mismatches within a picture, whatever it is meant to show.
+
+    `expected` only tells which bars have no height, and still need their entry. It may be None.
+    """
     found = [Mismatch(*flaw) for flaw in picture.flaws]
     used = {
         (legend, label)
@@ -67,6 +70,14 @@ def judge_reading(picture):
         for legend, labels in zip(panel.legends, mark.entries, strict=False)
         for label in labels
     }
+    if expected and expected.description.form == "bar":
+        used |= {
+            (legend, label)
+            for curve in expected.curves
+            if (curve.rows["value"] == 0).any()
+            for legend in picture.panels[0].legends
+            for label in entries_of(curve, [legend])[0]
+        }
     found += [
         Mismatch("entry without marks", label)
         for panel in picture.panels

@@ -105,7 +105,7 @@ def judge_drawn(library, drawn, study, cells, description, expected):
         picture = LIBRARIES[library][1](drawn, glossary)
     except Unreadable as error:
         return [Mismatch("unreadable", str(error))]
-    found = judge_reading(picture) + [Mismatch(*flaw) for flaw in glossary.flaws()]
+    found = judge_reading(picture, expected) + [Mismatch(*flaw) for flaw in glossary.flaws()]
     return found + (judge(picture, expected) if expected else judge_default(picture, study, cells))
 
 

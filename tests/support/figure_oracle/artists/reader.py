@@ -80,7 +80,7 @@ def _panel(axes, shapes, legends, keys, caption, glossary, flaws):
     labels = labels_of(x_axis, "x label", glossary), labels_of(y_axis, "y label", glossary)
     notes = _notes(caption, y_title)
     foot = -math.inf
-    if any(shape.kind == "tile" for shapes_of_one in shapes.values() for shape in shapes_of_one):
+    if keys or any(shape.kind == "tile" for own in shapes.values() for shape in own):
         marks = list(_cells(shapes[axes], (x_axis, y_axis), labels, legends, keys, flaws))
     else:
         has_bands = any(shape.kind in ("bar", "box") for own in shapes.values() for shape in own)
