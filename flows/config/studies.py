@@ -8,8 +8,8 @@ An experiment has its other settings only once, so they are merged:
 
 - Every point gets the largest number of replicates that a study asks for.
 - The baseline is that of the first study that names one.
-- A figure shows the points of its own study, unless all studies have that figure. A figure's
-  function gets the whole experiment.
+- A figure shows the points of its own study, unless all studies have that figure. A function
+  would get the whole experiment, so it is left out unless all studies have it.
 - The settings in `MUST_AGREE` would change the results of the other studies, so they must be equal.
 - So must `simulation.steps`, unless it follows from a parameter, which is then a factor of the experiment.
 - Any other setting, such as an outcome, is taken from the study that sets it.
@@ -170,9 +170,14 @@ def _figures(studies: Mapping[str, Study]) -> Values:
         for title, figure in study.config.named_figures.items():
             others = [other.config.named_figures.get(title) for other in studies.values()]
             is_unique = sum(other is not None for other in others) == 1
-            if isinstance(figure, str):  # a function chooses its points itself
-                is_agreed = all(other in (None, figure) for other in others)
-                figures[title if is_agreed else _within(name, title)] = figure
+            if isinstance(figure, str):  # a function would get the points of all studies
+                if all(other == figure for other in others):
+                    figures[title] = figure
+                else:
+                    note_early(
+                        f"the function figures.{title} of the study {name} is not drawn. To draw "
+                        f"it, run +study={name} alone afterwards, which reuses these runs"
+                    )
                 continue
             values = figure.model_dump(mode="json", exclude_defaults=True)
             parts = conditions_of(figure.where).get(PART)

@@ -12,11 +12,13 @@ import itertools
 import os
 import random
 import sys
+import threading
 import traceback
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from importlib import import_module
+from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
 
@@ -63,6 +65,7 @@ def main() -> None:
     sys.dont_write_bytecode = True  # nothing is added to the project, and no quick edit is missed
     with suppress(EOFError, ConnectionError):  # the driver has exited
         request: Request = driver.recv()
+        threading.Thread(target=_end_with, args=[driver], daemon=True).start()
         os.chdir(request.project)
         results = load(request.experiment, workspace=request.workspace)
         opened = _watch_files()
@@ -70,6 +73,13 @@ def main() -> None:
             drawn = _drawn(function, results, request, f"{name}: {request.origin}")
             slow = [library for library in SLOW_LIBRARIES if library in sys.modules]
             driver.send(drawn._replace(inputs=_inputs(opened, request), libraries=slow))
+
+
+def _end_with(driver: Connection) -> None:
+    """Exit when the driver is gone, even if a function never returns."""
+    with suppress(EOFError, OSError):
+        driver.recv()
+    os._exit(0)
 
 
 def _drawn(function: str, results: Results, request: Request, title: str) -> Drawn:
@@ -93,8 +103,11 @@ def _of_picture(picture: Any, title: str) -> Drawn:
         contents = {suffix: rendered.content(suffix, title) for suffix in (".svg", ".png", ".pdf")}
         return Drawn(contents | {".csv": csv_of(picture)})
     tables = tables_in(picture)
-    csv = csv_of_frames([table.to_frame() for table in tables], own_marks(picture))
-    caption = caption_of(tables) if tables else ""
+    frames = [table.to_frame() for _, table in tables]
+    if len(tables) > 1:
+        frames = [f.assign(panel=panel) for f, (panel, _) in zip(frames, tables, strict=True)]
+    csv = csv_of_frames(frames, own_marks(picture))
+    caption = caption_of([table for _, table in tables]) if tables else ""
     return Drawn({**contents_of(picture, title), ".csv": csv}, caption)
 
 

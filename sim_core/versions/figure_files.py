@@ -2,7 +2,8 @@
 
 If the files that a run opens cannot be observed, as for an R script, every usual file of the project counts
 (`freeze.py`). The functions that the studies name under `figures`, and `matplotlibrc`, are therefore no usual
-files. Like a document, they count only if the model names, imports or opens them.
+files. Like a document, they count only if the model names, imports or opens them. They also count if any
+other script of the project has their name in its text, since a run may get to them in ways that no one sees.
 
 All studies of the project are read, and not only the command's. Otherwise two studies of one model would have
 different versions, and could not share their runs.
@@ -10,17 +11,30 @@ different versions, and could not share their runs.
 
 from __future__ import annotations
 
+import re
+from collections.abc import Collection
 from pathlib import Path
 
 import yaml  # type: ignore[import-untyped]
 
 from quorumlab.sim_core.config.figures import FUNCTION, SECTION, SETTINGS_FILE
 from quorumlab.sim_core.text.yaml_limits import open_yaml
-from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.mentions import SCRIPTS, absolute
 
 
-def figure_files(start: Path) -> set[Path]:
-    """Return the files of the figures that the studies of a working folder name."""
+def figure_files(start: Path, usual: Collection[Path]) -> set[Path]:
+    """Return the files that only draw figures, given all that would otherwise be `usual` inputs."""
+    files = _named_by_studies(start)
+    scripts = [path for path in usual if path.suffix.lower() in SCRIPTS and path not in files]
+    while scripts and files:
+        words = set(re.findall(r"\w+", scripts.pop().read_text("utf-8", "replace")))
+        mentioned = {file for file in files if file.stem in words}
+        files -= mentioned
+        scripts += (file for file in mentioned if file in usual)
+    return files
+
+
+def _named_by_studies(start: Path) -> set[Path]:
     files = set()
     for study in (start / "conf" / "study").rglob("*.yaml"):
         try:

@@ -123,8 +123,9 @@ def freeze(
         for name, history in histories.items()
         if root / name not in required and history.is_output(root / name)
     }
-    own = own_files(project.workspace) | figure_files(project.start)
+    own = own_files(project.workspace)
     usual = {path for path in listing.files - own if _is_usual_input(path, root)}
+    usual -= figure_files(project.start, usual)
     hidden = set(outputs)
     if hidden:  # an output may have a second name, through a link
         targets = {path: path.resolve() for path in (usual | named_inside) - made_links}

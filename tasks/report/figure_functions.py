@@ -17,13 +17,15 @@ import atexit
 import symtable
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, WorkspaceError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import listed, similar_names
+from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.child_process import ChildProcess
 
 MODULE = "quorumlab.flows.python.figure_process"
@@ -58,14 +60,24 @@ class Drawn(NamedTuple):
 def project_of(config: ExperimentConfig, workspace: Path) -> Path:
     """Return the folder of a study's functions and `matplotlibrc`.
 
-    That is the current folder, as for all paths. If it lacks the functions, the folder around the workspace
-    is tried, since `resume` and `load` may be called from anywhere.
+    That is the folder in which the model's files were frozen, since `resume` and `load` may be called from
+    another project that has a `figures.py` too. Without such a version, or if that folder lacks the
+    functions, the current folder and the one around the workspace are tried.
     """
     files = [function.rpartition(":")[0] for function in config.figure_functions.values()]
-    for folder in (project_folder(), workspace.absolute().parent):
+    for folder in (*_frozen_in(config, workspace), project_folder(), workspace.absolute().parent):
         if all((folder / file).is_file() for file in files):
             return folder
     return project_folder()
+
+
+def _frozen_in(config: ExperimentConfig, workspace: Path) -> list[Path]:
+    frozen = getattr(config, "frozen", None)
+    store = VersionStore(workspace.absolute())
+    with suppress(WorkspaceError):  # the workspace no longer has the version
+        if frozen and (folder := store.start_of(store.version(frozen))).is_dir():
+            return [folder]
+    return []
 
 
 def expect_functions(config: ExperimentConfig) -> None:

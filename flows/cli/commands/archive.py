@@ -39,7 +39,7 @@ from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
-from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.escaping import for_file, for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.written import note_own_files
@@ -107,6 +107,8 @@ def archive_experiments(
             *_stale_posterior_warnings(experiments, study),
             *_check_private_content(top, project.paths),
         ]
+        for experiment in experiments:
+            warnings += _figure_warnings(experiment, place, Workspace(staged))
         warnings += [*conflicts_among(experiments, place.folder), *unpinned_in(text)]
         container.pack(top, target)
     # The ZIP file may lie in the project, and must not count as a new input of the model.
@@ -152,6 +154,24 @@ def _write_report(workspace: Path, name: str) -> tuple[Origin, Outcome]:
     with opened(workspace) as (_, ledger):
         counts = outcome.counts["finished"], outcome.counts["planned"]
         return origin_of(find_experiment(ledger, name), config, workspace, counts), outcome
+
+
+def _figure_warnings(experiment: Experiment, own: Workspace, staged: Workspace) -> Iterator[str]:
+    """Yield a warning for each function whose figure is missing or has other numbers in the archive."""
+    config = readable_config(experiment)
+    for name in config.figure_functions:
+        file = Path("plots", f"{for_file(name, config.named_figures)}.csv")
+        authors, copy = (each.experiment(experiment.name) / file for each in (own, staged))
+        if not copy.is_file():
+            problem = "cannot be drawn from the files in the archive"
+        elif authors.is_file() and authors.read_bytes() != copy.read_bytes():
+            problem = f"has other numbers in the archive than in {file}"
+        else:
+            continue
+        yield (
+            f"figures.{name} of {experiment.name} {problem}. Keep the files that its function reads "
+            "in the project, and add them with --include PATH"
+        )
 
 
 def _stale_posterior_warnings(

@@ -165,9 +165,11 @@ def _redraw_figures(
     origin = origin_of(experiment, config, ledger.workspace, counts).in_a_line
     figures = draw_figures(config, source, experiment.name, ledger.workspace, origin)
     figures.write(place.absolute())
-    for warning in figures.warnings:
-        print_line(warning)
-    print_line(f"{experiment.name}: figures drawn again in {folder / place}")
+    for line in "\n".join(figures.warnings).splitlines():
+        print_line(line)
+    n_drawn = sum(bool(each.contents) for each in figures.drawn.values())
+    share = "" if n_drawn == len(figures.drawn) else f"{n_drawn} of {len(figures.drawn)} "
+    print_line(f"{experiment.name}: {share}figures drawn again in {folder / place}")
 
 
 def _print_line(console: Console, text: str, style: str = "") -> None:

@@ -6,11 +6,10 @@ import io
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import matplotlib as mpl
 import numpy as np
-from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.cm import ScalarMappable
@@ -26,17 +25,8 @@ from quorumlab.sim_core.findings.plotting.looks import Looks
 from quorumlab.sim_core.findings.plotting.maps import draw_map, shades_of
 from quorumlab.sim_core.findings.plotting.marks import Panel, trend_lines
 from quorumlab.sim_core.findings.plotting.panels import MAPS, MARGIN, Slot
+from quorumlab.sim_core.findings.plotting.read_marks import note_description
 from quorumlab.sim_core.findings.plotting.style import paper_style
-
-DESCRIBED = "_quorumlab_described"
-"""The attribute of an `Axes` that lists its `Described` parts."""
-
-
-class Described(NamedTuple):
-    """The table of a description that is drawn on some axes, and the artists that show it there."""
-
-    table: FigureTable
-    artists: Sequence[Artist]
 
 
 def figure_of(
@@ -159,7 +149,7 @@ def _draw_table(
         panels.label(axes, slot, table, slots, size)
         _keep_fonts(axes)
         new = [artist for artist in axes.get_children() if artist not in before]
-        setattr(axes, DESCRIBED, [*getattr(axes, DESCRIBED, ()), Described(table, new)])
+        note_description(axes, table, new)
     if shades is None:
         _set_limits(every[0], table)
         scales.fit_logarithmic_ticks(every[0].yaxis, size[1])

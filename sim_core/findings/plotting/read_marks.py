@@ -1,14 +1,15 @@
 """Read the numbers of a figure that a user's function has drawn, so that it has source data too.
 
-The parts that came from a description keep their tables. Each other line, dot, bar or cell becomes a row,
-with the columns `panel`, `mark`, `label`, `x`, `y` and `value`. For example, `axes.axhline(3, label="limit")`
+The parts that came from a description keep their tables, unless the function has moved or removed one of
+their marks. Each other line, dot, bar or cell becomes a row, with
+the columns `panel`, `mark`, `label`, `x`, `y` and `value`. For example, `axes.axhline(3, label="limit")`
 on the second panel gives a row with the panel 2, the mark `line`, the label `limit`, no `x`, and the `y` 3.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -22,37 +23,79 @@ from matplotlib.patches import Patch, Rectangle
 
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.table import FigureTable
-from quorumlab.sim_core.findings.plotting.assembly import DESCRIBED, Described
 
 COLUMNS = ["panel", "mark", "label", "x", "y", "value"]
 Marks = tuple[str, Any, Any]
 """The kind of some marks, their places as `[n, 2]`, and their values or None."""
 
 
-def tables_in(figure: Figure) -> list[FigureTable]:
-    """Return the tables of the descriptions that a figure shows."""
-    every = (each.table for axes in figure.axes for each in _described(axes))
-    return list({id(table): table for table in every}.values())
+DESCRIBED = "_quorumlab_described"
+"""The attribute of an `Axes` that lists its `Described` parts."""
+
+
+class Described(NamedTuple):
+    """The table of a description that is drawn on some axes, and the artists that show it there."""
+
+    table: FigureTable
+    artists: Sequence[Artist]
+    numbers: int
+    """A hash of what these artists showed when they were drawn."""
+
+
+def note_description(axes: Axes, table: FigureTable, artists: Sequence[Artist]) -> None:
+    """Record that some artists show a table."""
+    described = Described(table, artists, _hash_of(artists, axes))
+    setattr(axes, DESCRIBED, [*_described(axes), described])
+
+
+def tables_in(figure: Figure) -> list[tuple[int, FigureTable]]:
+    """Return the tables that a figure shows as they were drawn, each with the number of its first panel."""
+    found: dict[int, tuple[int, FigureTable]] = {}
+    changed = set()
+    for panel, axes in _panels(figure):
+        for each in _described(axes):
+            found.setdefault(id(each.table), (panel, each.table))
+            if _hash_of(each.artists, axes) != each.numbers:
+                changed.add(id(each.table))
+    return [each for key, each in found.items() if key not in changed]
 
 
 def _described(axes: Axes) -> list[Described]:
-    """Return the descriptions on some axes, unless their marks have been removed since."""
-    present = set(axes.get_children())
-    found: list[Described] = getattr(axes, DESCRIBED, [])
-    return [each for each in found if not present.isdisjoint(each.artists)]
+    return list(getattr(axes, DESCRIBED, ()))
+
+
+def _hash_of(artists: Sequence[Artist], axes: Axes) -> int:
+    present = set(_with_marks(axes))
+    marks = (mark for each in artists if each in present for mark in _marks_of(each, axes))
+    return hash(tuple(_numbers(part).tobytes() for _, *parts in marks for part in parts))
+
+
+def _with_marks(axes: Axes) -> list[Artist]:
+    every = (*axes.lines, *axes.collections, *axes.patches, *axes.images)
+    return [artist for artist in every if artist.get_visible()]
+
+
+def _panels(figure: Figure) -> Iterator[tuple[int, Axes]]:
+    """Yield all axes with their numbers. A twin has the number of its panel, and insets come last."""
+    numbers: dict[object, int] = {}
+    insets = [inset for axes in figure.axes for inset in axes.child_axes]
+    for axes in (*figure.axes, *insets):
+        if isinstance(axes, Axes) and axes.get_label() != "<colorbar>":
+            yield numbers.setdefault(axes.get_subplotspec() or axes, len(numbers) + 1), axes
 
 
 def own_marks(figure: Figure) -> pd.DataFrame:
-    """Return a row for each mark that no description has drawn."""
+    """Return a row for each mark that is not in one of the `tables_in` the figure."""
     parts = []
-    panels = (axes for axes in figure.axes if axes.get_label() != "<colorbar>")
-    for panel, axes in enumerate(panels, 1):
-        known = {artist for each in _described(axes) for artist in each.artists}
+    tables = {id(table) for _, table in tables_in(figure)}
+    for panel, axes in _panels(figure):
+        described = (each for each in _described(axes) if id(each.table) in tables)
+        known = {artist for each in described for artist in each.artists}
         labels = {
             part: group.get_label() for group in axes.containers for part in group.get_children()
         }
-        for artist in (*axes.lines, *axes.collections, *axes.patches, *axes.images):
-            if artist in known or not artist.get_visible():
+        for artist in _with_marks(axes):
+            if artist in known:
                 continue
             label = str(labels.get(artist) or artist.get_label())
             for mark, places, values in _marks_of(artist, axes):
@@ -92,7 +135,8 @@ def _marks_of(artist: Artist, axes: Axes) -> Iterator[Marks]:
 def _of_collection(artist: Collection, axes: Axes) -> Iterator[Marks]:
     values = artist.get_array()
     if isinstance(artist, PathCollection) or artist.get_offset_transform() is axes.transData:
-        places = np.ma.asarray(artist.get_offsets())
+        is_data = artist.get_offset_transform().contains_branch_separately(axes.transData)
+        places = np.where(is_data, _numbers(artist.get_offsets()), np.nan)
         yield "dot", places, values if values is not None and values.size == len(places) else None
         return
     paths = artist.get_paths()

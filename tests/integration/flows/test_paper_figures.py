@@ -6,6 +6,7 @@ The model has no noise in its means: the wait is `6 * rate / doctors` plus -1, 0
 import base64
 import json
 import re
+import sys
 from contextlib import chdir
 from pathlib import Path
 from xml.etree import ElementTree
@@ -22,6 +23,7 @@ import quorumlab
 from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.findings.plotting.read_marks import own_marks, tables_in
 from tests.support.commands.inline import call
 from tests.support.commands.projects import shared_project, write
 
@@ -333,3 +335,85 @@ def test_last_row_of_a_table_is_called_so_and_its_distribution_needs_several_run
         assert "last step" not in call("plot", "--x", "a", "--y", "n").out
         refused = call("plot", "--x", "a", "--y", "fish.mass", "--kind", "box").err
     assert "To draw all rows, make the figure a function" in refused
+
+
+SMALL = {
+    "m.py": "def f(a=1, b=0, seed=0): return {'y': 10 * a + b}",
+    "figs.py": "def p(results): return results.figure(x='a', y='y')",
+    "conf/study/s.yaml": """
+        model: m.py:f
+        experiment: {name: s, replicates: 1}
+        points: {grid: ["parameters.a=1,2"]}
+        figures: {p: "figs.py:p"}
+    """,
+}
+
+
+def test_file_of_a_figure_counts_if_a_script_may_import_it(tmp_path):
+    study = f"""
+        model: "{sys.executable} -E -m sim {{a}}"
+        experiment: {{replicates: 1}}
+        points: {{grid: ["parameters.a=1,2"]}}
+        figures: {{f: "analysis.py:f"}}
+    """
+    script = "import sys, analysis; print('y:', analysis.f * int(sys.argv[1]))"
+    with chdir(tmp_path):
+        write({"sim.py": script, "conf/study/s.yaml": study})
+        for factor in (10, 777):
+            write({"analysis.py": f"f = {factor}"})
+            run("output.plots=false", f"experiment.name=by-{factor}")
+            assert quorumlab.load(f"by-{factor}").runs["y"].tolist() == [factor, 2 * factor]
+
+
+def test_function_is_that_of_the_experiments_own_project(tmp_path):
+    with chdir(tmp_path):
+        write(SMALL | {"other/figs.py": "def p(results): raise ValueError('foreign')"})
+        run("output.plots=false")
+    with chdir(tmp_path / "other"):
+        figure = quorumlab.load("s", workspace=tmp_path / "workspace").figure("p")
+    assert list(figure.axes[0].lines[0].get_ydata()) == [10, 20]
+
+
+def test_function_of_one_study_does_not_get_the_points_of_another(tmp_path):
+    other = "model: m.py:f\nparameters: {b: 1000}\npoints: {grid: ['parameters.a=1,2']}"
+    with chdir(tmp_path):
+        write(SMALL | {"conf/study/t.yaml": other})
+        done = call("run", "-m", "+study=s,t", *QUICK, "--dry-run", columns=400)
+        assert "run +study=s alone afterwards" in done.out + done.err
+
+
+def test_table_has_the_numbers_that_a_function_has_changed():
+    figure = quorumlab.load("s").figure(x="rate", y="wait", where={"doctors": 2}, errorbar="none")
+    (axes,) = figure.axes
+    axes.lines[0].set_color("red")
+    axes.twinx().plot([1], [5])
+    assert (len(tables_in(figure)), own_marks(figure)["panel"].tolist()) == (1, [1])
+    axes.lines[0].set_ydata([300, 600, 900])
+    assert (tables_in(figure), own_marks(figure)["y"].tolist()) == ([], [300, 600, 900, 5])
+
+
+def test_archive_warns_of_a_figure_that_lacks_a_file_until_it_is_included(tmp_path):
+    function = """
+        import glob, pyarrow.csv
+        def p(results):
+            figure = results.figure(x="a", y="y")
+            for file in glob.glob("obs/*"):
+                figure.axes[0].plot(pyarrow.csv.read_csv(file)["y"].to_pylist())
+            return figure
+    """
+    with chdir(tmp_path):
+        write(SMALL | {"figs.py": function, "obs/a.csv": "y\n1\n2"})
+        run()
+        lacking = call("archive", "s", "a.zip", columns=400)
+        assert "figures.p of s has other numbers in the archive" in lacking.out + lacking.err
+        whole = call("archive", "s", "b.zip", "--include", "obs/a.csv", columns=400)
+        assert (whole.code, "figures.p" in whole.out + whole.err) == (0, False)
+
+
+def test_reporter_gets_an_argument_as_it_was_given(tmp_path):
+    model = "def f(cfg={'rate': 1}, seed=0):\n    cfg['rate'] *= 2\n    return {'y': cfg['rate']}"
+    with chdir(tmp_path):
+        write({"m.py": model, "r.py": "def given(result, cfg): return cfg['rate']"})
+        keys = "program=m.py:f", "parameters.cfg.rate=3", "collect.reporters=r.py"
+        runs = quorumlab.run("model=external", *keys, *QUICK, "output.plots=false", quiet=True).runs
+    assert (runs["y"][0], runs["given"][0]) == (6, 3)

@@ -91,8 +91,7 @@ class Function:
         self, parameters: Parameters, given: Values, request: Request, make: Make
     ) -> tuple[list[Any], Values]:
         positional, keywords = arguments_for(parameters, given, request["classes"], make)
-        self.passed.update(zip(parameters, positional))
-        self.passed.update(keywords)
+        self.passed.update(_as_given(dict(zip(parameters, positional), **keywords)))
         return positional, keywords
 
     def parameter_names(self, request: Request) -> set[str]:
@@ -378,3 +377,10 @@ def adapter_for(factory: Any, kind: str, method: str) -> Function:
         return Builder(factory)
     kinds = {"function": Function, "hydra": HydraApp, "steps": Steps, "agentpy": AgentPy}
     return kinds[kind](factory)
+
+
+def _as_given(value: Any) -> Any:
+    """Return a copy of lists and dictionaries, which the model may change. Other objects are shared."""
+    if type(value) is dict:
+        return {key: _as_given(part) for key, part in value.items()}
+    return list(map(_as_given, value)) if type(value) is list else value
