@@ -76,7 +76,7 @@ def controls_of(
         )
     first = min(places)
     values = {f.name: f.values[first] for f in unmatched if f.values[first] is not None}
-    note = f"divided by the mean where {in_words(conditions | values)}"
+    note = f"divided by the {figure.estimator or 'mean'} where {in_words(conditions | values)}"
     return Controls([partners[own] for own in keys], note)
 
 

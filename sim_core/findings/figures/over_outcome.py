@@ -12,12 +12,26 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import group_codes
+from quorumlab.sim_core.findings.figures.arrangement import Arrangement
 from quorumlab.sim_core.findings.figures.marks import Subject, runs_per_point
 from quorumlab.sim_core.findings.figures.point_means import axis_of, cell_means, single_runs
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
 from quorumlab.sim_core.findings.figures.wording import with_asked_ends
 
 MAX_WITH_INTERVALS = 100
+
+
+def with_lines(found: Arrangement) -> Arrangement:
+    """Return the arrangement without the colour of an unbalanced number, whose points a line can join.
+
+    For example, each size has its own list of densities in a data collapse. Nothing is averaged here, so
+    the density needs no colour, which would give every dot its own.
+    """
+    layout = found.layout
+    if len(found.apart) != 1 or found.averaged or not layout.factors[found.apart[0]].is_number:
+        return found
+    colors = tuple(axis for axis in found.colors if axis not in found.apart)
+    return replace(found, colors=colors, averaged=found.apart, apart=())
 
 
 def over_outcome(subject: Subject, across: Entry) -> FigureTable:

@@ -17,7 +17,7 @@ from quorumlab.sim_core.findings.figures import distributions, values
 from quorumlab.sim_core.findings.figures.each_run import with_dots
 from quorumlab.sim_core.findings.figures.marks import Subject
 from quorumlab.sim_core.findings.figures.over_factors import over_factors, phases, stacked_bars
-from quorumlab.sim_core.findings.figures.over_outcome import over_outcome
+from quorumlab.sim_core.findings.figures.over_outcome import over_outcome, with_lines
 from quorumlab.sim_core.findings.figures.over_steps import (
     TimeCourses,
     entries_over_time,
@@ -105,6 +105,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     arrangement, controls = placed(
         figure, source.points, source.settings, x_is_factor=is_over_factor
     )
+    if across:
+        arrangement = with_lines(arrangement)
     arrangement = titled_arrangement(arrangement, figure, source.words)
     entries = [e._replace(is_theory=values.is_theory(e.name, source.finished)) for e in entries]
     results = [entry.name for entry in entries if not entry.is_theory]

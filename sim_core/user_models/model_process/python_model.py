@@ -67,6 +67,7 @@ from .gathering import gathered
 from .hooks import counters_of_mesa
 from .libraries import library_versions, may_use_numpy
 from .messages import Description, Request, Response
+from .position import note_modules
 from .protocol import PACKAGE_FOLDER, PRINTED, NeedsWrapper, Unusable, Values, format_error
 from .reading.attributes import along_with_reporters
 from .reading.categories import ONLY_CATEGORIES
@@ -115,6 +116,7 @@ class PythonModel:
             self.module_name = locate(self.location)
             self.import_root = sys.path[0]
             self.before_import(self.location)
+            note_modules(len(sys.modules))  # this may be a fork now, which has its own position
         return load(self.location, self.module_name)
 
     def describe(self) -> Description:

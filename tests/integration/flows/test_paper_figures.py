@@ -417,3 +417,20 @@ def test_reporter_gets_an_argument_as_it_was_given(tmp_path):
         keys = "program=m.py:f", "parameters.cfg.rate=3", "collect.reporters=r.py"
         runs = quorumlab.run("model=external", *keys, *QUICK, "output.plots=false", quiet=True).runs
     assert (runs["y"][0], runs["given"][0]) == (6, 3)
+
+
+def test_data_collapse_has_a_line_for_each_size(tmp_path):
+    study = """
+        model: m.py:f
+        experiment: {name: s, replicates: 1}
+        points:
+          small: [parameters.b=1, "parameters.a=1,2,3"]
+          large: [parameters.b=2, "parameters.a=2,4,8"]
+        outcomes: {ratio: a / b}
+    """
+    with chdir(tmp_path):
+        write(SMALL | {"conf/study/s.yaml": study})
+        run("output.plots=false")
+        figure = quorumlab.load("s").figure(x="ratio", y="y", color="b")
+    lines = [line.get_xydata().tolist() for line in figure.axes[0].lines]
+    assert lines == [[[1, 11], [2, 21], [3, 31]], [[1, 22], [2, 42], [4, 82]]]

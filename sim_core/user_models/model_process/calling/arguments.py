@@ -247,7 +247,7 @@ def arguments_for(
         each = parameters.get(name) or Parameter("any", Parameter.KEYWORD_ONLY)
         if name in classes and not callable(classes[name]):  # an object that the module has made
             arguments[name] = converted(value, classes[name], make=make) if value else classes[name]
-        elif name in classes and isinstance(value, str):
+        elif name in classes and isinstance(value, (str, int, float)):
             arguments[name] = make(classes[name], value)
         elif name in classes:
             arguments[name] = _build(classes[name], EMPTY, value, make)

@@ -44,3 +44,16 @@ def test_a_study_at_the_top_level_is_reported_once(monkeypatch):
     said = ran("--model", "paper.py:trial", *ONE_RUN).said
     assert said.count("the model's file is still being imported") == 1
     assert 'if __name__ == "__main__":' in said
+
+
+def test_a_study_at_the_top_level_is_reported_if_workers_share_its_libraries(monkeypatch):
+    monkeypatch.setattr(slow_import, "QUIET_SECONDS", 0.1)
+    write({"paper.py": "import json, time\ndef trial(): return 1\ntime.sleep(1)\n"})
+    workers = "executor=processes", "executor.num_cpus=2", "experiment.replicates=2"
+    assert "still being imported" in ran("--model", "paper.py:trial", *workers).said
+
+
+def test_an_argument_is_made_of_a_number():
+    write({"m.py": "def double(n): return [2 * n]\ndef g(a): return a[0]"})
+    done = ran("--model", "m.py:g", "classes.a=double", "parameters.a=0.2", *ONE_RUN)
+    assert done.values("result") == [0.4]
