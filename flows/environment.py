@@ -14,7 +14,6 @@ import io
 import logging
 import os
 import select
-import shlex
 import sys
 from contextlib import suppress
 from importlib.util import find_spec
@@ -24,6 +23,7 @@ from typing import IO, TYPE_CHECKING, Any, NoReturn
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 
 if TYPE_CHECKING:
@@ -97,9 +97,10 @@ class CallersOutput:
         self._stream = getattr(sys.stdout, "rich_proxied_file", sys.stdout) or io.StringIO()
 
     def write(self, text: str) -> int:
-        """Write the text immediately. If writing fails, discard the text."""
+        """Write the text at once, with `?` for what the encoding lacks. If that fails, discard it."""
         try:
-            self._stream.write(text)
+            encoding = getattr(self._stream, "encoding", None) or "utf-8"
+            self._stream.write(text.encode(encoding, "replace").decode(encoding))
             self._stream.flush()
         except OSError as error:
             _discard_if_gone(self._stream, error)
@@ -214,7 +215,7 @@ def workspace_folder() -> Path:
 
 def worker_overrides() -> list[str]:
     """Return the overrides that the operator has set for all experiments of a Prefect worker."""
-    return shlex.split(os.environ.get("QUORUMLAB_OVERRIDES", ""))
+    return shell.split(os.environ.get("QUORUMLAB_OVERRIDES", ""))
 
 
 def is_in_flow() -> bool:

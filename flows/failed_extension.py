@@ -20,7 +20,6 @@ the other replicates stay visible.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping
 
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
@@ -32,6 +31,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.machine import shell
 
 SIZES = ("simulation.steps", "experiment.replicates", "experiment.seeds", "calibrate.runs")
 """The keys with which `resume` extends an experiment, or undoes an extension."""
@@ -95,7 +95,7 @@ def way_back(ledger: Ledger, now: Experiment) -> str:
     earlier = earlier_experiment(ledger, now.name)
     if earlier is None or earlier.key == now.key or now.state == State.FINISHED:
         return ""
-    sizes = shlex.join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
+    sizes = shell.join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
     instruction = (
         f"quorumlab resume {now.name} {sizes}"
         if sizes

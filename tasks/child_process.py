@@ -12,19 +12,19 @@ immediately.
 from __future__ import annotations
 
 import os
-import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from multiprocessing.connection import Connection, Pipe
+from multiprocessing.connection import Pipe
 from pathlib import Path
 from typing import IO
 
 from quorumlab.sim_core.system.machine.forked import ForkedProcess
+from quorumlab.sim_core.system.machine.pipes import Connection, shut_down
+from quorumlab.sim_core.system.machine.processes import crash_of, kill_tree, start_tree
 from quorumlab.tasks.fork_servers import fork_server
 
 DEATH_SECONDS = 10.0
@@ -102,17 +102,13 @@ class ChildProcess:
 
         A thread that is waiting for the child's reply gets an exception.
         """
-        with (
-            suppress(OSError),
-            socket.socket(fileno=os.dup(self.connection.fileno())) as parent_end,
-        ):
-            parent_end.shutdown(socket.SHUT_RDWR)
+        with suppress(OSError):
+            shut_down(self.connection)
 
     def kill(self) -> None:
-        """Kill the child and all other processes in its process group."""
+        """Kill the child and its descendants."""
         if self._process.returncode is None:
-            with suppress(ProcessLookupError, PermissionError):  # the child has just exited
-                os.killpg(self.pid, signal.SIGKILL)
+            kill_tree(self._process)
         self.wait(DEATH_SECONDS)
 
     def close(self) -> None:
@@ -129,9 +125,9 @@ class ChildProcess:
         self.kill()
         exit_code = self._process.wait()
         cause = f"process {self.pid} ended with exit code {exit_code}"
-        if exit_code < 0:
-            cause = f"process {self.pid} was killed by {signal.Signals(-exit_code).name}"
-        if exit_code == -signal.SIGKILL:
+        if crash := crash_of(exit_code):
+            cause = f"process {self.pid} was killed by {crash}"
+        if crash == "SIGKILL":
             cause += " (by a user, or because memory ran out)"
         return f"{cause}: {self.last_line}" if self.last_line else cause
 
@@ -165,14 +161,14 @@ def _start(
         with suppress(OSError):  # the fork server was killed, so use a new interpreter
             return ForkedProcess(server, order | {"folder": str(Path.cwd())}, files)
     output, connection, *shared = files
-    return subprocess.Popen(  # noqa: S603 - our own program
+    return start_tree(
         [sys.executable, "-P", "-m", module, str(connection), *arguments],
         env=environment,
         stdin=subprocess.DEVNULL,
         stdout=output,
         stderr=subprocess.STDOUT,
-        pass_fds=[connection, *shared],
-        start_new_session=True,
+        connections=[connection],
+        locked_files=shared,
     )
 
 

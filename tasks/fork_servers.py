@@ -43,8 +43,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, NoReturn
 
-from quorumlab.sim_core.system.machine.forked import can_fork
-from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS
+from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS, can_fork
 from quorumlab.sim_core.user_models.model_process.fork_server import serve_forks
 from quorumlab.sim_core.user_models.model_process.forking import n_threads
 

@@ -18,7 +18,6 @@ from __future__ import annotations
 import atexit
 import gc
 import logging
-import os
 import queue
 from collections.abc import Callable
 from contextlib import suppress
@@ -27,6 +26,7 @@ from typing import Any, ParamSpec, TypeVar, cast
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
+from quorumlab.sim_core.system.machine.processes import lower_priority
 from quorumlab.tasks.child_process import ChildProcess, from_parent
 from quorumlab.tasks.fork_servers import fork_server
 
@@ -112,7 +112,7 @@ class PreparedPool:
 
 def main() -> None:
     """Run a helper: call the setup function, then reply to each call with its result or error."""
-    os.nice(NICE)
+    lower_priority(NICE)
     with suppress(OSError):
         # With autogrouping, Linux first divides CPU time among sessions, and this process has a new
         # session.

@@ -405,4 +405,4 @@ class GeneratedFiles:
 
     def _modification_times(self, files: Sequence[Path]) -> dict[str, int]:
         """Return the modification time of each file, in nanoseconds since 1970."""
-        return {str(path.relative_to(self.folder)): path.stat().st_mtime_ns for path in files}
+        return {path.relative_to(self.folder).as_posix(): path.stat().st_mtime_ns for path in files}

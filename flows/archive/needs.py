@@ -51,6 +51,7 @@ from typing import Any
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.fingerprints import MISSING, code_cells, files_at
 from quorumlab.sim_core.versions.git import tracked_in
@@ -288,7 +289,7 @@ class _Clues:
             if digest != MISSING
         )
         inside = (path for path in paths if path.is_relative_to(self._root))
-        return {os.path.relpath(file, self._root) for path in inside for file in files_at(path)}
+        return {relative_name(file, self._root) for path in inside for file in files_at(path)}
 
     @cached_property
     def _by_folder(self) -> dict[str, set[str]]:
@@ -320,12 +321,12 @@ class _Clues:
         return {name for name, _ in self._histories} - self._opened
 
     def _resolve_links(self, name: str) -> str:
-        return os.path.relpath(os.path.realpath(self._root / name), self._root)
+        return relative_name(os.path.realpath(self._root / name), self._root)
 
     def _files_named_by(self, words: Iterable[str]) -> set[str]:
         """Return the project files that `words` name. Words are relative to the working folder."""
         return self._names & {
-            os.path.relpath(absolute(word, self._start), self._root) for word in words
+            relative_name(absolute(word, self._start), self._root) for word in words
         }
 
     def _words_of_code(self, names: Iterable[str]) -> set[str]:

@@ -31,7 +31,6 @@ Example: runs read `data/patients.csv`, which git ignores. It is left out as `PR
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -45,6 +44,8 @@ from quorumlab.flows.archive.privacy import LocalPaths, is_secret
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.system.machine.paths import with_slashes
 from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.git import ignored_among
 from quorumlab.sim_core.versions.mentions import absolute
@@ -113,7 +114,7 @@ class ProjectFiles:
         path = absolute(name, self.source)
         for root, place in {self.source: ".", **self.roots}.items():
             if path.is_relative_to(root):
-                return os.path.normpath(place / path.relative_to(root))
+                return with_slashes(os.path.normpath(place / path.relative_to(root)))
         return None
 
     def add_table(self, name: str, version: Version | None) -> None:
@@ -200,7 +201,7 @@ class ProjectFiles:
         if reason == CONFIDENTIAL:
             raise UserError(
                 f"{archive_name}: {CONFIDENTIAL}, and the model needs it. Read secrets from the environment and "
-                f"run the experiment again. If it is not a secret, pass --include {shlex.quote(archive_name)}"
+                f"run the experiment again. If it is not a secret, pass --include {shell.quote(archive_name)}"
             )
 
     def _add_stored(self, path: Path, name: str, file: File) -> bool:
@@ -289,8 +290,8 @@ class ProjectFiles:
             return OUTSIDE
         # A link with a harmless name may lead to a private file, so both names count.
         names = {
-            str(path.relative_to(project_root)),
-            str(path.resolve().relative_to(project_root.resolve())),
+            path.relative_to(project_root).as_posix(),
+            path.resolve().relative_to(project_root.resolve()).as_posix(),
         }
         if any("/." in f"/{name}" for name in names) or ignored_among(project_root, names):
             return PRIVATE

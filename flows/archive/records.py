@@ -24,7 +24,6 @@ same code hash.
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -39,6 +38,7 @@ from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Contents, Record, Use
@@ -231,9 +231,9 @@ class Records:
                 continue
             target = absolute(entry.target, path.parent)
             if entry.kind == Kind.LINK:
-                target_name = project.name_of(version, os.path.relpath(target, root))
+                target_name = project.name_of(version, relative_name(target, root))
                 if target.is_relative_to(root) and self._names.is_shown(target_name):
-                    yield entry._replace(target=os.path.relpath(target, path.parent))
+                    yield entry._replace(target=relative_name(target, path.parent))
                 else:
                     yield Entry(entry.name, Kind.LARGE)
             elif name in self._names.missing and entry.name not in files:

@@ -12,7 +12,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -26,6 +25,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
@@ -118,7 +119,7 @@ def portable(experiment: Experiment, project: ProjectFiles, records: Records) ->
         }
         if "command" in changes.get("output", ()) and changes.get("ignore") != values.get("ignore"):
             rules = f"ignore={json.dumps(changes['ignore'])}"
-            argument = f" {shlex.quote(rules)}" if changes["ignore"] else ""
+            argument = f" {shell.quote(rules)}" if changes["ignore"] else ""
             changes["output"]["command"] = IGNORE.sub(
                 lambda _: argument, changes["output"]["command"]
             )
@@ -166,7 +167,7 @@ def _program_settings(
         file = absolute(parts[0], version.start)
         file = file if file.is_relative_to(version.root) else file.parent.resolve() / file.name
         archive_path = os.path.join(  # noqa: PTH118
-            project.roots[version.root], os.path.relpath(file, version.root)
+            project.roots[version.root], relative_name(file, version.root)
         )
         program = f"{os.path.normpath(archive_path)}:{parts[1]}"
     reduced = records.versions[version.id]

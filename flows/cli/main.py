@@ -30,7 +30,10 @@ from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
-from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS, expect_unix
+from quorumlab.sim_core.system.machine.operating_system import (
+    STOP_SIGNALS,
+    interrupt_self,
+)
 
 MODULES = (experiments, job, project, results, plot, speed, services)
 """Importing these modules registers their commands."""
@@ -49,7 +52,6 @@ def main() -> None:
         threading.excepthook = warn_of_thread
     try:
         prepare_process()
-        expect_system(arguments)
         with explain_missing_extra("this command"):
             exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
         if exit_code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
@@ -77,15 +79,6 @@ def main() -> None:
     leave(exit_code if isinstance(exit_code, int) else 0)
 
 
-def expect_system(arguments: list[str]) -> None:
-    """Refuse a command that needs a Unix system, before the import of a missing module can fail.
-
-    `compare` makes this check later, because only some of its inputs need a Unix system.
-    """
-    if arguments and arguments[0] not in ("compare", "--version") and "--help" not in arguments:
-        expect_unix(f"`quorumlab {arguments[0]}`")
-
-
 def stop(_: int, frame: FrameType | None) -> None:
     """Stop the command so that its experiment can be resumed. A second Ctrl-C exits at once."""
     if any(call.f_code is repeat_lost_stop.__code__ for call, _ in traceback.walk_stack(frame)):
@@ -108,7 +101,7 @@ def repeat_lost_stop(lost: sys.UnraisableHookArgs) -> None:
 
 def interrupt_soon() -> None:
     """Send Ctrl-C to this process in a moment."""
-    threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGINT)).start()
+    threading.Timer(0.05, interrupt_self).start()
 
 
 def warn_of_thread(failure: threading.ExceptHookArgs) -> None:

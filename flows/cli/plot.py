@@ -11,7 +11,6 @@ from typer import Argument, Option
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.flows.cli.results import PANEL
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.system.machine.operating_system import expect_unix
 
 Repeated = list[str] | None
 
@@ -144,7 +143,6 @@ def plot(
             "plot draws one experiment. To draw several together, make them parts of one study"
         )
     else:
-        expect_unix("drawing an experiment")
         chart, notes = command.chart_of_experiment(next(iter(sources), None), workspace, figure)
     notes += command.write_chart(chart, file)
     console = Console(highlight=False)

@@ -12,7 +12,6 @@ from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.system.machine.operating_system import IS_UNIX, expect_unix
 
 PANEL = "Results"
 
@@ -163,8 +162,6 @@ def compare(
             raise UserError("--group needs an experiment. For a table, add the column to --point")
         if bands:
             raise UserError("--bands needs an experiment. For a table, use --metric 'NAME[STEP]'")
-        if experiments[0].startswith(MLFLOW):
-            expect_unix("reading runs from MLflow")
         points, seeds, methods, runs = (
             tuple(text.split(",")) if text else () for text in (point, seed, columns, run)
         )
@@ -177,7 +174,6 @@ def compare(
             f"{no_file}. --point, --seed, --run, --step, --columns and --sheet are for tables"
         )
     else:
-        expect_unix(f"{no_file}, and comparing experiments")
         from quorumlab.flows.cli.commands.compare_stored import compare_stored
         from quorumlab.sim_core.ledger.access import opened
 
@@ -196,8 +192,8 @@ def compare(
         write_whole(json_file, document)
     if csv_file is not None:
         write_whole(csv_file, csv_text(report.rows()))
-    # A table needs neither `quorumlab[all]` nor Unix.
-    if IS_UNIX and (workspace.expanduser() / "versions").is_dir():
+    # A table does not need `quorumlab[all]`.
+    if (workspace.expanduser() / "versions").is_dir():
         from quorumlab.sim_core.versions.written import note_own_files
 
         note_own_files(workspace, filter(None, (json_file, csv_file)))

@@ -5,13 +5,13 @@ The recorded command also works in a copy of the project.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import MAX_COMMAND
 from quorumlab.sim_core.methods.choice import narrator_of
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import without_logins
 
 OF_THE_MACHINE = (
@@ -57,7 +57,7 @@ def with_more_command(
         earlier: The lines to append to. By default, the configuration's `output.command`.
     """
     before = config.output.command if earlier is None else earlier
-    text = without_logins(f"{before}\n{shlex.join(words)}".strip())
+    text = without_logins(f"{before}\n{shell.join(words)}".strip())
     output = config.output.model_copy(
         update={"command": text if len(text) <= MAX_COMMAND else f"{text[: MAX_COMMAND - 3]}..."}
     )

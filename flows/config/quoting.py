@@ -13,7 +13,6 @@ The corrected command is not run automatically, because the value may be a mista
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Sequence
 from itertools import accumulate
 
@@ -22,6 +21,7 @@ from hydra.errors import HydraException
 
 from quorumlab.flows.config.names import without_quoted_names
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import printable
 from quorumlab.sim_core.text.messages import shown, without_logins
 
@@ -62,7 +62,7 @@ class UnreadableValue(ConfigurationError):
         }
         if not fixes:
             return self
-        command = shlex.join(["quorumlab", *(fixes.get(word, word) for word in arguments)])
+        command = shell.join(["quorumlab", *(fixes.get(word, word) for word in arguments)])
         advice = (
             "Strings with special characters need quotes, and lists need square brackets:\n"
             f"  {without_logins(command)}"

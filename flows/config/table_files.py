@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_ROWS
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.read_table import read_table
 
@@ -44,7 +44,7 @@ def cells_of_setting(
         return read_table(str(file), columns, file.parent, sheet, every_row=True, max_rows=max_rows)
     except UserError as error:
         section = key.partition(".")[0]
-        sheets = [shlex.quote(f'{section}.sheet="{name}"') for name in error.subjects]
+        sheets = [shell.quote(f'{section}.sheet="{name}"') for name in error.subjects]
         add_header = "Add a first row with the names of the columns"
         if section == "calibrate":
             add_header += ". If it has them, name one with calibrate.time"

@@ -32,6 +32,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.system.folders.workspace import open_workspace
+from quorumlab.sim_core.system.machine.locks import try_lock
 
 PAGES = Path(prefect.__file__).parent / "server"
 FORM_SCRIPTS = "ui-v2/assets/deployment_._id.run-*.js"
@@ -96,8 +97,6 @@ def free_name(workspace: Path, wanted: str) -> Iterator[str]:
     Raises:
         WorkspaceError: the workspace cannot be used.
     """
-    import fcntl  # not available on Windows
-
     opened_workspace = open_workspace(workspace)
     locks = opened_workspace.folder / "flow_runs"
     locks.mkdir(exist_ok=True)
@@ -105,9 +104,7 @@ def free_name(workspace: Path, wanted: str) -> Iterator[str]:
         suffix = "" if number == 1 else f"-{number}"
         name = wanted[: MAX_NAME - len(suffix)] + suffix
         with (locks / f"{name.lower()}.lock").open("w") as lock:
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
+            if not try_lock(lock):
                 continue
             taken = set()
             if opened_workspace.has_ledger:

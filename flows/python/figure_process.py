@@ -35,6 +35,7 @@ from quorumlab.sim_core.findings.figures.captions import caption_of
 from quorumlab.sim_core.findings.plotting.files import contents_of, noting_warnings
 from quorumlab.sim_core.findings.plotting.read_marks import own_marks, tables_in
 from quorumlab.sim_core.findings.plotting.style import paper_style
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.report.figure_functions import Drawn, Request
@@ -156,7 +157,7 @@ def _with_traceback(error: BaseException, project: Path) -> str:
     frames = [f for f in traceback.extract_tb(error.__traceback__) if is_own_file(f.filename)]
     frames = [frame for frame in frames if not Path(frame.filename).is_relative_to(PACKAGE)]
     lines = [
-        f"  {os.path.relpath(frame.filename, project)}:{frame.lineno} in {frame.name}: {frame.line}"
+        f"  {relative_name(frame.filename, project)}:{frame.lineno} in {frame.name}: {frame.line}"
         for frame in frames[-MAX_FRAMES:]
     ]
     is_ours = isinstance(error, QuorumlabError)

@@ -26,6 +26,8 @@ import psutil
 
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.machine.processes import session_of
 
 HOST = "127.0.0.1"
 RECORD = "services.json"
@@ -177,8 +179,8 @@ def is_free(port: int) -> bool:
     """Return whether no process listens on a port of localhost."""
     with socket.socket() as probe:
         # Servers set this option too. Without it, a port would appear to be in use for a while
-        # after its server has stopped.
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        # after its server has stopped. On Windows, it would let the probe share a port that is in use.
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, IS_UNIX)
         try:
             probe.bind((HOST, port))
         except OSError:
@@ -249,7 +251,7 @@ def _processes_of(service: Service) -> set[psutil.Process]:
     for process in psutil.process_iter():
         with suppress(ProcessLookupError, PermissionError, psutil.Error):
             # Session IDs are reused. If the service has died, `MARKER` must therefore match too.
-            is_member = os.getsid(process.pid) == service.pid
+            is_member = session_of(process.pid) == service.pid
             if is_member and (leader or process.environ().get(MARKER) == service.log):
                 processes.add(process)
     return processes

@@ -20,7 +20,6 @@ import sys
 import time
 import traceback
 from contextlib import suppress
-from multiprocessing.connection import Connection
 from pathlib import Path
 
 import psutil
@@ -32,6 +31,7 @@ from quorumlab.sim_core.system.machine.operating_system import (
     usable_memory_mb,
     usable_processors,
 )
+from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head
 from quorumlab.tasks.execution.ray_calls import first_line, job_named
 from quorumlab.tasks.execution.shared_ray import RAY_LOGIN_FILE, SharedRay

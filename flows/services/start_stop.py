@@ -21,7 +21,6 @@ flow runs that forms and schedules request.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import subprocess
 import tempfile
@@ -66,6 +65,8 @@ from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.processes import DETACHED
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.execution.shared_ray import (
     RAY_LOGIN_FILE,
@@ -206,7 +207,7 @@ def _start(folder: Path, name: str, program: Program, address: str) -> Service:
     log.parent.mkdir(parents=True, exist_ok=True)
     with log.open("a") as output:
         call = program_call(program.argv, {**program.environment, MARKER: str(log)})
-        process = subprocess.Popen(**call, stdout=output, stderr=output, start_new_session=True)
+        process = subprocess.Popen(**call, stdout=output, stderr=output, **DETACHED)
     began = start_time(psutil.Process(process.pid))
     api = "/api" if name == PREFECT else ""
     return Service(name, process.pid, began, address + api, address + program.health, str(log))
@@ -382,5 +383,5 @@ def _print_addresses(folder: Path, services: Mapping[str, Service], console: Con
 def _services_lock(workspace: Workspace) -> Iterator[None]:
     """Let one `up` or `down` at a time work on a workspace."""
     with (workspace.folder / f".{RECORD}.lock").open("w") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
+        locks.lock(file)
         yield

@@ -16,8 +16,8 @@ import os
 import signal
 import threading
 from contextlib import suppress
-from multiprocessing.connection import Connection
 
+from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.tasks.child_process import from_parent
 
 

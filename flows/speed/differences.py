@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -11,6 +10,7 @@ from typing import Any
 from quorumlab.flows.config.overrides import override_value
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.runs.point_maker import value_at
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.settings import name_of
@@ -56,7 +56,7 @@ def other_settings(points: Sequence[Mapping[str, Any]], compared: Sequence[Subje
         )
         for point in map(_model_settings, points)
     )
-    return [shlex.join(overrides) for overrides in closest if overrides]
+    return [shell.join(overrides) for overrides in closest if overrides]
 
 
 def _model_settings(settings: Mapping[str, Any]) -> dict[str, str]:

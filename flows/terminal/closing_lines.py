@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import os
-import shlex
 import shutil
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -23,6 +21,8 @@ from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
 from quorumlab.sim_core.runs.slices import factor_names, full_name
+from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
@@ -124,12 +124,12 @@ def places_of_results(outcome: Outcome, session: Session) -> str:
 
 def command_in_shell(session: Session, *arguments: str) -> str:
     """Return a command line that acts on this workspace and works in the user's shell."""
-    program = Path(sys.executable).parent / "quorumlab"
+    program = installed_program("quorumlab")
     on_path = shutil.which("quorumlab")
     is_on_path = on_path is not None and Path(on_path).resolve() == program.resolve()
     if session.workspace.folder != workspace_folder():
         arguments += ("--workspace", _relative_path(session.workspace.folder))
-    return shlex.join(["quorumlab" if is_on_path else _relative_path(program), *arguments])
+    return shell.call("quorumlab" if is_on_path else _relative_path(program), *arguments)
 
 
 def _relative_path(path: Path) -> str:

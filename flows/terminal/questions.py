@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import sys
 
 import typer
 
+from quorumlab.sim_core.system.machine.processes import is_in_foreground
 from quorumlab.sim_core.text.escaping import printable
 
 
@@ -17,8 +17,4 @@ def agrees(reason: str, question: str) -> bool:
     """
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         return False
-    try:
-        is_foreground = os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()
-    except OSError:  # stdin is not the controlling terminal of this process
-        is_foreground = True
-    return is_foreground and typer.confirm(f"{printable(reason)}.\n{question}", default=True)
+    return is_in_foreground() and typer.confirm(f"{printable(reason)}.\n{question}", default=True)

@@ -20,7 +20,6 @@ SQLite ledger.
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import logging
 import os
@@ -34,6 +33,8 @@ from typing import Any, Protocol
 from sqlalchemy import Connection, Engine
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.exc import TimeoutError as PoolTimeout
+
+from quorumlab.sim_core.system.machine.locks import lock, try_lock, unlock
 
 LOG = logging.getLogger("quorumlab.ledger")
 FOLDER = "drivers"
@@ -68,7 +69,7 @@ def present(engine: Engine, experiment: str) -> Iterator[Presence]:
 def is_at_work(engine: Engine, experiment: str) -> bool:
     """Return whether some process works on an experiment."""
     if engine.dialect.name == "sqlite":
-        return _is_in_the_way(_lock_path(engine, experiment), fcntl.LOCK_EX)
+        return _is_in_the_way(_lock_path(engine, experiment), is_shared=False)
     with engine.connect() as connection:
         return _is_held(connection, experiment)
 
@@ -76,15 +77,15 @@ def is_at_work(engine: Engine, experiment: str) -> bool:
 def is_simulating(connection: Connection, experiment: str) -> bool:
     """Return whether a living command has the turn of an experiment."""
     if connection.dialect.name == "sqlite":
-        return _is_in_the_way(_lock_path(connection.engine, _turn(experiment)), fcntl.LOCK_SH)
+        return _is_in_the_way(_lock_path(connection.engine, _turn(experiment)), is_shared=True)
     return _is_held(connection, _turn(experiment))
 
 
 def remove_lock_files(engine: Engine, experiment: str) -> None:
     """Remove the files of a deleted experiment's locks, unless a command still has them."""
     if engine.dialect.name == "sqlite" and not is_at_work(engine, experiment):
-        for lock in experiment, _turn(experiment):
-            _lock_path(engine, lock).unlink(missing_ok=True)
+        for name in experiment, _turn(experiment):
+            _lock_path(engine, name).unlink(missing_ok=True)
 
 
 def _turn(experiment: str) -> str:
@@ -97,18 +98,16 @@ class _FileLocks:
         with ExitStack() as stack:  # on NFS, a shared lock needs read access
             shared = stack.enter_context(_lock_path(engine, experiment).open("a+"))
             self._turn = stack.enter_context(_lock_path(engine, _turn(experiment)).open("a+"))
-            fcntl.flock(shared, fcntl.LOCK_SH)
+            lock(shared, is_shared=True)
             self._files = stack.pop_all()
+        self._has_turn = False
 
     def take_turn(self) -> bool:
-        try:
-            fcntl.flock(self._turn, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return False
-        return True
+        self._has_turn = self._has_turn or try_lock(self._turn)
+        return self._has_turn
 
     def close(self) -> None:
-        fcntl.flock(self._turn, fcntl.LOCK_UN)  # a forked child may still have the file open
+        unlock(self._turn)
         self._files.close()
 
 
@@ -116,16 +115,12 @@ def _lock_path(engine: Engine, lock: str) -> Path:
     return Path(str(engine.url.database)).parent / FOLDER / lock
 
 
-def _is_in_the_way(path: Path, mode: int) -> bool:
-    """Return whether somebody's lock on a file prevents one of this mode."""
+def _is_in_the_way(path: Path, *, is_shared: bool) -> bool:
+    """Return whether somebody's lock on a file prevents one of this kind."""
     if not path.exists():
         return False
     with path.open("a+" if os.access(path, os.W_OK) else "r") as file:
-        try:
-            fcntl.flock(file, mode | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True
-        return False
+        return not try_lock(file, is_shared=is_shared)
 
 
 class _AdvisoryLocks:

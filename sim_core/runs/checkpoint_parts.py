@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import hashlib
 import os
-import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
@@ -18,6 +17,7 @@ from quorumlab.sim_core.runs.large_states import LENGTH, MAGIC, LargeCheckpoint
 from quorumlab.sim_core.runs.run_files import FilePart
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.files import start_writing_back
 
 
 @dataclass(frozen=True)
@@ -74,8 +74,8 @@ class Arrivals:
                 if not part.content:
                     # If the commit had to flush all parts, an alert would call the ledger slow.
                     os.fsync(file.fileno())
-                elif sys.platform == "linux":  # the disk writes while further parts arrive
-                    os.posix_fadvise(file.fileno(), 0, begin, os.POSIX_FADV_DONTNEED)
+                else:  # the disk writes while further parts arrive
+                    start_writing_back(file.fileno(), begin)
         except OSError as error:
             raise FileWriteError(place=begun.path, reason=error.strerror) from error
 

@@ -67,6 +67,7 @@ from quorumlab.sim_core.runs.large_states import (
     read_parts,
 )
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.files import sync_folder
 from quorumlab.sim_core.text.messages import shortened, shown
 
 SCHEMA = 5
@@ -297,11 +298,7 @@ class CheckpointFolder:
 
     def _fsync_directory(self) -> None:
         """Return when the names of what was written would survive a loss of power."""
-        descriptor = os.open(self.folder, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        sync_folder(self.folder)
 
     def read(self, stored: Stored) -> bytes:
         """Return a checkpoint's bytes. The parts of a large one are checked, but stay in the file.

@@ -47,6 +47,7 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import CheckpointMismatch, FileWriteError
 from quorumlab.sim_core.model_interface.simulation import Arrays
+from quorumlab.sim_core.system.machine.files import open_removable, read_at
 
 MAGIC = b"quorumlab parts 1\n"
 LENGTH = struct.Struct("<I")
@@ -88,18 +89,16 @@ class TakenFile:
     """The parts of a plain file. The file is unlinked while it is open, so not even a kill leaves it."""
 
     def __init__(self, path: Path) -> None:
-        self._descriptor = os.open(path, os.O_RDONLY)
+        self._descriptor = open_removable(path, os.O_RDONLY)
         weakref.finalize(self, os.close, self._descriptor)
         path.unlink()
 
     def __iter__(self) -> Iterator[bytes]:
         """Yield the parts."""
         usual, quick = (zstandard.ZstdCompressor(level=each) for each in (LEVEL, QUICK_LEVEL))
-        buffer = memoryview(bytearray(PART_BYTES))
         position = 0
-        while size := os.preadv(self._descriptor, [buffer], position):
-            piece = buffer[:size]
-            position = position + size
+        while piece := read_at(self._descriptor, PART_BYTES, position):
+            position += len(piece)
             is_noise = len(usual.compress(piece[:SAMPLE_BYTES])) > NOISE * SAMPLE_BYTES
             yield (quick if is_noise else usual).compress(piece)
 

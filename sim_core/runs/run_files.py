@@ -355,7 +355,7 @@ def _has_content(path: Path, sha256: str) -> bool:
 
 def _files_in(folder: Path) -> dict[str, Path]:
     found = (path for path in sorted(folder.rglob("*")) if path.is_file())
-    return {str(path.relative_to(folder)): path for path in found if not path.is_symlink()}
+    return {path.relative_to(folder).as_posix(): path for path in found if not path.is_symlink()}
 
 
 def attempt_name(run_key: str, attempt: int) -> str:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
+
+from quorumlab.sim_core.system.machine import shell
 
 ROW = "row"
 """As `--run`, says that each row is a run. As `--seed`, it pairs the cells of a row."""
@@ -59,4 +60,4 @@ class Request:
         variants = {"--columns": self.columns} if self.columns else {"--point": points or [NONE]}
         options = variants | {"--seed": seeds, "--run": runs}
         words = [w for flag, names in options.items() if names for w in (flag, ",".join(names))]
-        return shlex.join([*self.command, *words, *(["--step", step] if step else [])])
+        return shell.join([*self.command, *words, *(["--step", step] if step else [])])

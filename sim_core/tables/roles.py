@@ -15,11 +15,11 @@ points differ in `params.lr`, `params.seed` pairs their runs, and `metrics.loss`
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.files import FILE
@@ -58,7 +58,7 @@ class Roles:
     def options(self) -> str:
         """The options that choose these points and seeds."""
         seeds = ["--seed", ",".join(self.seeds)] if self.seeds else []
-        return shlex.join(["--point", ",".join(self.points) or NONE, *seeds])
+        return shell.join(["--point", ",".join(self.points) or NONE, *seeds])
 
 
 def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import math
-import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -21,6 +20,7 @@ from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, par
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
 from quorumlab.sim_core.metrics.names import PREFIX as NAMED_TWICE
 from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.cells import PREFIX, Cells
 from quorumlab.sim_core.tables.files import PART
@@ -131,7 +131,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     if reading.may_pair and not roles.seeds:
         name = reading.may_pair[0]
         notes.append(
-            f"if runs with the same {name} share their random numbers, pass --seed {shlex.quote(name)}"
+            f"if runs with the same {name} share their random numbers, pass --seed {shell.quote(name)}"
         )
     if request.columns and not roles.seeds:
         notes.append(

@@ -14,13 +14,13 @@ names or a column of data sets. Without that sign, it asks the user.
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.layouts import Layout, named
@@ -97,7 +97,7 @@ def _methods(cells: Cells, request: Request) -> list[str]:
         first = "".join(f"  if {m} is a setting:\n    {request.with_options([m])}\n" for m in whole)
         raise UserError(
             f"it is not clear what {listed(methods)} are.\n{first}  if each is a variant:\n    "
-            f"{shlex.join([*request.command, '--columns', ','.join(methods)])}\n  if they are "
+            f"{shell.join([*request.command, '--columns', ','.join(methods)])}\n  if they are "
             f"metrics of one variant:\n    {request.with_options([])}"
         )
     return methods

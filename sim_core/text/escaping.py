@@ -16,6 +16,9 @@ from itertools import chain
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.machine.paths import is_reserved
+
 if TYPE_CHECKING:
     from rich.text import Text
 
@@ -71,6 +74,7 @@ def for_file(name: str, others: Iterable[str] = ()) -> str:
     ('curve_Sheep', 'a_b-feddf167')
     """
     is_plain = re.fullmatch(r"\w[\w .-]*", name) and len(name.encode()) <= MAX_FILE_NAME
+    is_plain = is_plain and not is_reserved(name)
     if is_plain and not any(o != name and o.casefold() == name.casefold() for o in others):
         return name
     return _marked(re.sub(r"(?a)\W+", "_", name).strip("_")[:MAX_FILE_NAME] or "_", name)
@@ -83,6 +87,8 @@ def for_mlflow(name: str) -> str:
     ('km/h', 'P_wait_5_')
     """
     plain = re.sub(r"[^\w\-.: /]", "_", name)
+    if not IS_UNIX:  # there, MLflow refuses a colon
+        plain = plain.replace(":", "_")
     if plain.startswith("..") or {"", ".", ".."} & set(plain.split("/")):
         plain = re.sub(r"[./]", "_", plain) or "_"
     return plain if len(plain) <= MAX_MLFLOW_NAME else _marked(plain[: MAX_MLFLOW_NAME - 9], name)

@@ -17,7 +17,6 @@ by hand would start from the new `state.json` too.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import Any
@@ -30,6 +29,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.stored_use import changed_inputs
 from quorumlab.sim_core.user_models.variables import HydraSection
 from quorumlab.sim_core.versions.checkout import outdated
@@ -83,7 +83,7 @@ def _differ_by_outputs(ledger: Ledger, then: Version, today: Version) -> bool:
     names |= {name for name in both if then.files[name].sha256 != today.files[name].sha256}
     changed = {*then.layout} ^ {*today.entries(today.root)}
     entries = {entry.name for entry in changed}
-    names |= entries - {*today.outputs, os.path.relpath(ledger.workspace, today.root)}
+    names |= entries - {*today.outputs, relative_name(ledger.workspace, today.root)}
     paths = [absolute(name, today.root) for name in names]
     paths += [
         absolute(name, today.start) for name in changed_inputs(ledger, then.code, today.start)

@@ -62,7 +62,7 @@ class Commit:
         location = (parts_of(source.program) or (source.program,))[0]
         file = absolute(location, today.start)
         if file.is_relative_to(today.root):
-            name = str(file.relative_to(today.root))
+            name = file.relative_to(today.root).as_posix()
             if name in today.files and name not in files_at_commit(today.root, self.commit):
                 raise ConfigurationError(
                     f"{name} does not exist in this git revision",

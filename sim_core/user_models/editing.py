@@ -21,12 +21,12 @@ and `LoadedModel.ask` writes them into the private copy.
 from __future__ import annotations
 
 import io
-import os
 import tokenize
 from collections.abc import Collection, Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.edits.document import Document
 from quorumlab.sim_core.user_models.edits.formats import parameter_file
 from quorumlab.sim_core.user_models.edits.python_source import PythonSource
@@ -138,7 +138,7 @@ class EditedFiles:
         self.editables[name] = PythonSource(name, script["source"], script["constants"], encoding)
 
     def _name_of(self, path: str) -> str:
-        return os.path.relpath(absolute(path, self._version.start), self._version.root)
+        return relative_name(absolute(path, self._version.start), self._version.root)
 
     def _read(self, path: str, key: str) -> str:
         name = self._name_of(path)

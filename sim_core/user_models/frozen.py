@@ -28,7 +28,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.sim_core.system.machine.forked import can_fork
+from quorumlab.sim_core.system.machine.operating_system import can_fork
+from quorumlab.sim_core.system.machine.paths import is_path, relative_name
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.earlier import EARLIER
 from quorumlab.sim_core.user_models.intervention import locations_of, noted_locations
@@ -137,7 +138,7 @@ def _add_policies(mentions: Mentions, locations: Sequence[str], start: Path) -> 
         mentions.modules |= (
             found.modules if is_file else {*found.modules, location.partition(".")[0]}
         )
-        mentions.paths |= found.paths | {os.path.relpath(file, start) for file in found.sources}
+        mentions.paths |= found.paths | {relative_name(file, start) for file in found.sources}
 
 
 def moved_program(program: str, workspace: Path) -> str:
@@ -222,7 +223,7 @@ def executable_of(settings: ExternalSettings) -> dict[str, str]:
     """Return the hash of the installed program that a command starts."""
     name = settings.program.split()[0]
     folders = settings.hydra.job.env_set.get("PATH")
-    path = None if "/" in name or name.startswith("python") else shutil.which(name, path=folders)
+    path = None if is_path(name) or name.startswith("python") else shutil.which(name, path=folders)
     return {} if path is None else {f"the program {name}": fingerprint(Path(path))[:12]}
 
 

@@ -11,7 +11,6 @@ offers to its form never gets here (`flows/config/offered_intervention.py`).
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -23,6 +22,7 @@ from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTIO
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import Values
@@ -143,7 +143,7 @@ def relative_location(location: str) -> str:
     if not location.endswith(".py"):
         return location
     file = project_folder() / Path(location).expanduser()
-    return os.path.relpath(file.parent.resolve() / file.name, project_folder().resolve())
+    return relative_name(file.parent.resolve() / file.name, project_folder().resolve())
 
 
 def noted_locations() -> set[str]:

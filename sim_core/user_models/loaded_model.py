@@ -22,18 +22,22 @@ from __future__ import annotations
 import json
 import logging
 import os
+import socket
 import time
 import weakref
 from collections.abc import Callable, Generator, Hashable
+from contextlib import closing
 from functools import cached_property, partial
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.system.machine.paths import is_path, relative_name
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.editing import EditedFiles
-from quorumlab.sim_core.user_models.isolation import Forks
+from quorumlab.sim_core.user_models.isolation import Isolation
+from quorumlab.sim_core.user_models.library_check import LibraryCheck
 from quorumlab.sim_core.user_models.model_process.calling.head_start import HEAD_START
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
@@ -95,11 +99,12 @@ class LoadedModel:
         """See `trials/intervention.py`."""
         self.description: Description = {}
         """What the last process has said about the model."""
-        self.forks = Forks()
+        self.isolation = Isolation(settings.isolation)
+        self.library_check = LibraryCheck()
         self.last_isolation = ""
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
         """Settings of earlier releases with their bindings; see `with_binding`."""
-        self._isolation = settings.isolation
+        self._isolation = self._setting = settings.isolation
         self._edited: dict[tuple[Any, ...], EditedFiles] = {}
         self._signatures: dict[tuple[Any, ...], dict[str, Any]] = {}
         self._for_import: dict[str, bytes] = {}
@@ -155,36 +160,67 @@ class LoadedModel:
             ModelFailed: the model has failed.
         """
         self.process()
-        ask = partial(self.ask, max_mb=max_mb)
-        seconds = self.start_seconds
-        self.last_isolation = self.forks.isolation(request, self.description, ask, seconds)
-        if self.forks.is_proved is False and self._isolation is None:
+        isolation = self.isolation.choose(request, self.description)
+        is_reference = False
+        if isolation == "reimport":
+            execute = partial(self._last_response, max_mb=max_mb)
+            is_reference = not self.library_check.allows_sharing(request, execute)
+            isolation = "process" if is_reference else isolation
+            self.isolation.is_given_up = self.library_check.has_failed
+        if self.isolation.is_given_up and self._isolation in (None, "reimport"):
             self._isolation = "process"  # runs may need what the import holds, such as a lock
             self.end_process()
+        self.last_isolation = isolation
+        responses = self._send(request | {"isolation": isolation}, poll, max_mb)
+        return self._watched(request, responses, is_reference=is_reference)
+
+    def _last_response(
+        self, request: Request, poll: Callable[[], None], max_mb: float | None
+    ) -> Response:
+        last = Response()
+        for last in self._send(request, poll, max_mb):  # noqa: B007
+            continue
+        return last
+
+    def _send(
+        self, request: Request, poll: Callable[[], None], max_mb: float | None
+    ) -> Generator[Response]:
         process = self.process()
         self.is_clean = False
         self.checkout.edit(request.get("edits", {}))
         if request.get("saves") or request.get("resume"):
             self.checkout.save_stamps()
-        sent = request | {"edits": {}, "isolation": self.last_isolation, "sent_at": time.time()}
-        is_python = request["binding"]["kind"] not in ("command", "program")
-        is_default_fork = is_python and not request["isolation"] and self.last_isolation == "fork"
-        responses = process.ask(sent, poll, max_mb)
-        return self._watched(process, responses, is_default_fork=is_default_fork)
+        return process.ask(request | {"edits": {}, "sent_at": time.time()}, poll, max_mb)
 
     def _watched(
-        self, process: ModelProcess, responses: Generator[Response], *, is_default_fork: bool
+        self, request: Request, responses: Generator[Response], *, is_reference: bool
     ) -> Generator[Response]:
-        """Yield the responses, and tell `forks` how the request has ended."""
-        is_second_try = self.forks.begin_request()
+        """Yield the responses, and tell `isolation` and `library_check` how the request has ended."""
+        process = self.answering
+        is_python = request["binding"]["kind"] not in ("command", "program")
+        is_shared = self.last_isolation == "reimport"
+        is_default_fork = is_python and not request["isolation"] and self.last_isolation == "fork"
+        is_second_try = self.isolation.begin_request()
+        began = time.monotonic()
         try:
-            yield from responses
+            with closing(responses):
+                for response in responses:
+                    if is_shared:
+                        self.library_check.note_shared(response)
+                    elif is_reference and "done" in response:
+                        seconds = time.monotonic() - began
+                        self.library_check.note_reference(
+                            request, response, seconds, self.start_seconds
+                        )
+                    yield response
         except ModelFailed:
             if process.has_crashed and is_second_try:
-                self.forks.take_back()
-                self._isolation = None
-            elif process.has_crashed and is_default_fork:
-                self.forks.note_crash(was_killed=process.was_killed)
+                self.isolation.take_back()
+                self._isolation = self._setting
+                if not self.isolation.has_forks:  # this process has not imported the model
+                    self.end_process()
+            elif process.has_crashed and not process.was_killed and (is_default_fork or is_shared):
+                self.isolation.note_crash()
             raise
 
     def answer(
@@ -198,7 +234,7 @@ class LoadedModel:
         try:
             (response,) = self.ask(request, poll, max_mb)
         except ModelFailed:
-            if not self.forks.give_up():
+            if not self.isolation.give_up():
                 raise
             (response,) = self.ask(request, poll, max_mb)
         return response
@@ -338,12 +374,14 @@ class LoadedModel:
             variables
             | self.fixed_variables
             | {
-                COPY: json.dumps(copy | {"isolation": self._isolation}),
+                COPY: json.dumps(
+                    copy | {"isolation": self._isolation, "forks": self.isolation.has_forks}
+                ),
                 "PWD": str(checkout.cwd),
             }
         )
         python = self.python and (
-            str(version.start / self.python) if "/" in self.python else self.python
+            str(version.start / self.python) if is_path(self.python) else self.python
         )
         return ModelProcess(
             python,
@@ -375,7 +413,7 @@ class LoadedModel:
         if changes := library_differences(version.libraries, now):
             process.close()
             raise ModelFailed(
-                f"{os.uname().nodename} has different libraries from those that the experiment "
+                f"{socket.gethostname()} has different libraries from those that the experiment "
                 "began with: "
                 f"{listed(changes)}. Install those versions, or start again with quorumlab run"
             )
@@ -397,7 +435,7 @@ class LoadedModel:
         if not isinstance(value, str):
             return value
         if value.startswith(str(self.checkout.top)):
-            return os.path.relpath(value, self.checkout.cwd)
+            return relative_name(value, self.checkout.cwd)
         text = self.checkout.as_original(value)
         return self._job.without_secrets(text) if is_default else text
 
@@ -419,4 +457,11 @@ def key_of(settings: ExternalSettings) -> Hashable:
         ConfigurationError: a variable that is to be copied is not set.
     """
     job = settings.hydra.job
-    return settings.python, settings.program, *sorted(job.env_set.items()), *job.copied().items()
+    is_reimported = settings.isolation == "reimport"
+    return (
+        settings.python,
+        settings.program,
+        is_reimported,
+        *sorted(job.env_set.items()),
+        *job.copied().items(),
+    )

@@ -274,7 +274,7 @@ class External(
             # With this entry, `why_outdated` (`provenance.py`) can tell the user why the keys are new.
             if "libraries" in settings.binding.corrections:
                 identity["indirect_libraries"] = True
-        if settings.isolation != "none":  # a fork and an interpreter give the same results
+        if settings.isolation != "none":  # all other kinds give the same results
             del identity["isolation"]
         if settings.seeding != "separate":  # earlier releases had no such setting
             del identity["seeding"]

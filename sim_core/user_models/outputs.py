@@ -30,6 +30,7 @@ from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlac
 from quorumlab.sim_core.runs.records.stored import table_file
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
@@ -139,7 +140,7 @@ class RunFolder:
         self._note_inputs(opened, ())
         for path in map(Path, opened.appended):
             first = self._checkout.first.get(path, Content(0, UNCHECKED))
-            self.beginnings.setdefault(os.path.relpath(path, self._checkout.cwd), first)
+            self.beginnings.setdefault(relative_name(path, self._checkout.cwd), first)
 
     def start_over(self) -> None:
         """Forget a checkpoint's beginnings. Delivered rows are still skipped if they keep their place."""
@@ -244,7 +245,7 @@ class RunFolder:
             if kind in (PATH, TREE, IMPORTS_FROM) and "\0" not in text:
                 used = self._checkout.original(Path(text)).resolve()
                 is_read = text in opened.read or any(
-                    file.startswith(f"{text}/") for file in opened.read
+                    file.startswith(text + os.sep) for file in opened.read
                 )
                 is_opened = kind == PATH and is_read and fixed.is_dir()
                 is_around = kind != PATH and fixed.is_relative_to(used)

@@ -11,6 +11,7 @@ from collections.abc import Hashable, Iterable
 from contextlib import suppress
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.user_models.loaded_model import SPARES, LoadedModel, key_of
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Description
@@ -63,7 +64,8 @@ def expect_next_version(settings: ExternalSettings) -> None:
     """Have the libraries of a Python model imported now, for the next `LoadedModel`."""
     location, _ = parts_of(settings.program) or ("", "")
     with suppress(QuorumlabError):  # the next round reports what is still wrong then
-        if location.endswith(".py") and (key := key_of(settings)) not in SPARES:
+        # Windows cannot fill a copy anew while a process works in it.
+        if IS_UNIX and location.endswith(".py") and (key := key_of(settings)) not in SPARES:
             close_spares()
             store = VersionStore(settings.workspace)
             SPARES[key] = LoadedModel(settings, store.version(settings.frozen), store).as_spare()

@@ -6,14 +6,13 @@ and the file is still there after a crash. Copied environment variables are hidd
 
 from __future__ import annotations
 
-import fcntl
 import os
-import tempfile
 import threading
 import weakref
 from collections.abc import Callable
 
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOutput
+from quorumlab.sim_core.system.machine.files import new_log_file, read_at
 
 
 class PrintedOutput:
@@ -21,10 +20,9 @@ class PrintedOutput:
 
     def __init__(self, without_secrets: Callable[[str], str]) -> None:
         self._without_secrets = without_secrets
-        file = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with this object
-        weakref.finalize(self, file.close)
-        self.descriptor = file.fileno()
-        fcntl.fcntl(self.descriptor, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
+        self.descriptor, self._reading = new_log_file()
+        for descriptor in {self.descriptor, self._reading}:
+            weakref.finalize(self, os.close, descriptor)
         self._n_seen = 0
         self._lock = threading.Lock()
 
@@ -34,14 +32,16 @@ class PrintedOutput:
 
     def last(self, most: int) -> bytes:
         """Return the last bytes."""
-        size = self.size()
-        return self._read(min(size, most), max(0, size - most)) if size else b""
+        with self._lock:
+            size = self.size()
+            return self._read(min(size, most), max(0, size - most)) if size else b""
 
     def replace(self, content: bytes = b"") -> None:
         """Replace the content. The process must not be printing."""
         with self._lock:
             if self.size():  # truncating is a write to the disk's journal
                 os.ftruncate(self.descriptor, 0)
+                os.lseek(self.descriptor, 0, os.SEEK_SET)
             if content:
                 os.write(self.descriptor, content)
             self._n_seen = 0
@@ -61,5 +61,5 @@ class PrintedOutput:
         return NewOutput(content, is_first=not seen or begin != seen)
 
     def _read(self, size: int, begin: int) -> bytes:
-        text = os.fsdecode(os.pread(self.descriptor, size, begin))
-        return os.fsencode(self._without_secrets(text))
+        text = read_at(self._reading, size, begin).decode(errors="surrogateescape")
+        return self._without_secrets(text).encode(errors="surrogateescape")

@@ -21,10 +21,8 @@ from __future__ import annotations
 import json
 import logging
 import os
-import select
 import shlex
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -40,6 +38,15 @@ import psutil
 
 from quorumlab.sim_core.errors import ModelFailed, RunFailed
 from quorumlab.sim_core.model_interface.evidence import Look
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.machine.pipes import PipeReader
+from quorumlab.sim_core.system.machine.processes import (
+    crash_of,
+    kill_tree,
+    own_bytes,
+    paused_tree,
+    start_tree,
+)
 from quorumlab.sim_core.text.causes import OUTPUT
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
@@ -50,7 +57,7 @@ from quorumlab.sim_core.user_models.model_process.position import (
     STEP_BYTES,
     step_counter,
 )
-from quorumlab.sim_core.user_models.model_process.protocol import MAX_LINE_BYTES
+from quorumlab.sim_core.user_models.model_process.protocol import ALMOST_ANSWERED, MAX_LINE_BYTES
 from quorumlab.sim_core.user_models.model_process.reading.text import MAX_BYTES
 from quorumlab.sim_core.user_models.printed import PrintedOutput
 from quorumlab.sim_core.user_models.shared_libraries import ForkedModel, LibraryServer
@@ -64,13 +71,12 @@ MAX_SHOWN = 300
 MAX_LINES = 10
 """An error shows so many of the last lines of output, each with at most `MAX_SHOWN` characters."""
 """Maximum characters of the model's output to include in an error."""
-DEFAULTS = {"MPLBACKEND": "Agg"}
-"""Environment of a model, unless the user sets it. `plt.show()` must not wait for a window."""
+DEFAULTS = {"MPLBACKEND": "Agg"} | ({} if IS_UNIX else {"PYTHONIOENCODING": "utf-8"})
+"""Environment of a model, unless the user sets it. `plt.show()` must not wait for a window, and `print`
+must take any character, as it does in a console of Windows."""
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
 MIB = 2**20
-PIPE_BYTES = 2**16
-"""What a pipe holds. For a larger buffer, each read would ask the system for new memory."""
 MAX_OUTPUT_BYTES = 4 * MAX_BYTES
 """Size of a run's printed output at which the older part is dropped."""
 
@@ -120,22 +126,21 @@ class ModelProcess:
                 top = own_folder.parent
                 self._process = server.fork(top, self.environment, self._output.descriptor)
             else:
-                self._process = subprocess.Popen(  # noqa: S603 - the user's own program
+                self._process = start_tree(
                     [python or sys.executable, "-u", str(WORKER), program],
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     stderr=self._output.descriptor,
                     env=self.environment,
                     cwd=cwd,
-                    start_new_session=True,  # so that close() can kill the whole process group
+                    ends_with_parent=True,
                 )
         except OSError as error:
             raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
         assert self._process.stdout is not None
         copy = str(own_folder.parent)
         self.stack = partial(stack_below, self._process.pid, position / STACK, copy)
-        self._answers = select.poll()
-        self._answers.register(self._process.stdout, select.POLLIN)
+        self._answers = PipeReader(self._process.stdout.fileno())
 
     def _new_folder(self, parent: Path) -> Path:
         folder = Path(tempfile.mkdtemp(dir=parent))
@@ -144,8 +149,10 @@ class ModelProcess:
 
     def _path_with(self, python: str, parent: Path, environment: dict[str, str]) -> str:
         """Return a search path on which `python` and `python3` are this interpreter."""
-        folder = self._new_folder(parent)
         found = Path(shutil.which(python) or python).absolute()
+        if not IS_UNIX:  # there, an environment's folder has no other Python
+            return os.pathsep.join([str(found.parent), *os.get_exec_path(environment)])
+        folder = self._new_folder(parent)
         for name in ("python", "python3"):  # a link would lose the virtual environment
             (folder / name).write_text(f'#!/bin/sh\nexec {shlex.quote(str(found))} "$@"\n')
             (folder / name).chmod(0o700)
@@ -188,7 +195,7 @@ class ModelProcess:
     def send(self, request: Request) -> None:
         """Send a request without waiting. `ask` with `is_sent` then yields the responses."""
         assert self._process.stdin is not None
-        with suppress(BrokenPipeError):  # the process has exited, which `ask` reports
+        with suppress(OSError):  # the process has exited, which `ask` reports
             self._process.stdin.write(json.dumps(request).encode() + b"\n")
             self._process.stdin.flush()
 
@@ -221,15 +228,16 @@ class ModelProcess:
                 if "error" in response:
                     raise ModelFailed(self._with_output(self._without_secrets(response["error"])))
                 yield self._without_reported_secrets(response) if finished else response
-                if finished and request.get("isolation") == "none":
+                if finished and request.get("isolation") in ("none", "reimport"):
                     self._first_mb = self._first_mb or response["rss_mb"]
                     self._growth_mb = response["rss_mb"] - self._first_mb
                 if finished:
                     return
             exit_code = self._process.wait()
-            self.has_crashed = exit_code < 0 and not self._is_closed
-            self.was_killed = exit_code == -signal.SIGKILL
-            cause = f"exit code {exit_code}" if exit_code >= 0 else signal.Signals(-exit_code).name
+            crash = crash_of(exit_code)
+            self.was_killed = crash == "SIGKILL"
+            self.has_crashed = crash is not None and not self._is_closed
+            cause = crash or f"exit code {exit_code}"
             if self.was_killed:
                 cause += " (sent by a user, or because memory ran out)"
             raise ModelFailed(self._with_output(f"the model's process ended: {cause}"))
@@ -256,13 +264,12 @@ class ModelProcess:
         return last
 
     def _lines(self, poll: Callable[[], None], max_mb: float | None) -> Iterator[bytes]:
-        assert self._process.stdout is not None
-        pipe = self._process.stdout.fileno()
         parts = list[bytes]()
         last_check = time.monotonic()
         size = 0
+        has_ended = False
         while True:
-            is_ready = self._answers.poll(1000 * POLL_SECONDS)
+            chunk = self._answers.read(POLL_SECONDS)
             poll()
             if time.monotonic() > last_check + POLL_SECONDS:
                 last_check = time.monotonic()
@@ -272,8 +279,7 @@ class ModelProcess:
                     raise ModelFailed(
                         f"the model's process used {rss:,.0f} MiB, more than limits.memory_mb={max_mb}"
                     )
-            if is_ready:
-                chunk = os.read(pipe, PIPE_BYTES)
+            if chunk:
                 *lines, rest = chunk.split(b"\n")
                 if lines:
                     yield b"".join([*parts, lines[0]])
@@ -285,8 +291,14 @@ class ModelProcess:
                     raise ModelFailed(
                         f"the model sent more than {MAX_LINE_BYTES // MIB} MiB at once"
                     )
-            if self._process.poll() is not None and not (is_ready and chunk):
+            elif has_ended:
+                if size and self._process.poll() == ALMOST_ANSWERED:  # see `server.finish_and_exit`
+                    yield b"".join(parts)
                 return
+            else:  # one more read follows its end, for what it has written meanwhile
+                with suppress(subprocess.TimeoutExpired):
+                    self._process.wait(0 if chunk is None else POLL_SECONDS)
+                    has_ended = True
 
     def _memory_mb(self) -> float:
         """Return the resident memory of the process and its descendants, in MiB."""
@@ -295,7 +307,7 @@ class ModelProcess:
             first = psutil.Process(self._process.pid)
             for process in (first, *first.children(recursive=True)):
                 with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
-                    rss += _own_bytes(process)
+                    rss += own_bytes(process)
         return rss / MIB
 
     def appending(self) -> set[str]:
@@ -331,11 +343,8 @@ class ModelProcess:
 
     def _drop_old_output(self) -> None:
         """Cut the output short, while the model is paused so that none of the newest is lost."""
-        os.killpg(self._process.pid, signal.SIGSTOP)
-        try:
+        with paused_tree(self._process):
             self._output.replace(self.printed(MAX_BYTES + 1))
-        finally:
-            os.killpg(self._process.pid, signal.SIGCONT)
 
     def _with_output(self, error: str) -> str:
         """Append the end of the model's output during this run to an error message."""
@@ -353,20 +362,11 @@ class ModelProcess:
         for process in self._descendants():  # they may have left the process group
             with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
                 process.kill()
-        with suppress(ProcessLookupError, PermissionError):  # macOS: only zombies are left
-            os.killpg(self._process.pid, signal.SIGKILL)
+        kill_tree(self._process)
         self._process.wait()
         for pipe in (self._process.stdin, self._process.stdout):
-            with suppress(BrokenPipeError):  # a request that was not read
+            with suppress(OSError):  # a request that was not read
                 pipe.close()  # type: ignore[union-attr]
-
-
-def _own_bytes(process: psutil.Process) -> int:
-    try:
-        memory = process.memory_full_info()  # forks share most of theirs
-    except psutil.AccessDenied:  # macOS tells that only to root
-        return int(process.memory_info().rss)
-    return int(getattr(memory, "pss", memory.uss))
 
 
 def _readable(line: str) -> str:

@@ -146,7 +146,7 @@ def prove(
     loaded.is_proved = True
     try:
         with closing(LoadedModel(settings, version, loaded.store)) as fresh:
-            fresh.forks = loaded.forks
+            fresh.isolation = loaded.isolation
             for response in fresh.ask(request, poll):
                 if "resumed" in response:
                     break

@@ -25,6 +25,7 @@ can change a model.
 from __future__ import annotations
 
 import math
+import re
 import time
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
@@ -67,7 +68,8 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_warm_up import SharedWarmUp
 from quorumlab.sim_core.user_models.steps import Steps, by_name
 from quorumlab.sim_core.user_models.trials.check import Check
-from quorumlab.sim_core.versions.manifest import Opened
+from quorumlab.sim_core.versions.manifest import Opened, how_to_reach
+from quorumlab.sim_core.versions.mentions import absolute
 
 PROGRAM_EVERY = 50
 """Default steps between the checkpoints of a program. Only Python models choose them by the clock."""
@@ -266,7 +268,7 @@ class ExternalRun(SeparateProcess):
             yield from self._from(self._saved)
         except ModelFailed:
             has_crashed = self._has_asked and self._loaded.answering.has_crashed
-            if not (has_crashed and self._loaded.forks.give_up()):
+            if not (has_crashed and self._loaded.isolation.give_up()):
                 raise
             yield from self._from(Saved())
 
@@ -373,6 +375,8 @@ class ExternalRun(SeparateProcess):
         if "empty_tables" in done:
             details["empty_tables"] = done["empty_tables"]
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
+        if self._loaded.library_check.note is not None:
+            warnings.append(self._loaded.library_check.note)
         if unread:
             warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))
         if self._loaded.cannot_resume is not None:
@@ -450,6 +454,10 @@ class ExternalRun(SeparateProcess):
             yield "If an argument must be an object, name its class: classes.ARGUMENT=CLASS"
         if "'float' object cannot be interpreted as an integer" in error:
             yield "If a parameter must be a whole number, write it as 10000, not as 1e4 or 10000.0"
+        missing = re.search(r"FileNotFoundError: .*: '(.+)'$", error, re.MULTILINE)
+        checkout = self._loaded.checkout
+        paths = [absolute(missing[1], checkout.cwd)] if missing else []
+        yield from map(how_to_reach, checkout.unreachable(paths))
         if isolation == "fork" and any(name in error for name in ("SIGSEGV", "SIGABRT", "fork")):
             yield "If a library does not survive a fork, set isolation=process"
 

@@ -18,7 +18,6 @@ runs of the same worker do not try again.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -26,6 +25,7 @@ from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.warm_ups import WRITTEN_AGAIN
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.user_models.intervention import STEP
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
@@ -96,7 +96,7 @@ class SharedWarmUp:
         if parts is None or self.end is None or step > self.end:
             return []
         version = self._loaded.checkout.version
-        return [os.path.relpath(version.start / parts[0], version.root)]
+        return [relative_name(version.start / parts[0], version.root)]
 
     def may_branch(self, opened: Opened, step: int) -> bool:
         """Return whether other runs can start from a checkpoint, given the files that were opened so far.

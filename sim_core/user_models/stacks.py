@@ -7,10 +7,10 @@ named. quorumlab's own frames are left out, and paths are shown as the user know
 
 from __future__ import annotations
 
-import fcntl
 import linecache
 import os
 import re
+import signal
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -19,7 +19,8 @@ from typing import IO
 
 import psutil
 
-from quorumlab.sim_core.user_models.model_process.position import STACK_SIGNAL
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.user_models.model_process.protocol import MAX_FRAMES
 
 MAX_PROCESSES = 8
@@ -36,9 +37,11 @@ def stack_below(pid: int, file: Path, copy: str) -> str:
 
     Python's processes answer into `file`. `copy` is the folder that mirrors the user's paths.
     """
+    if not IS_UNIX:  # it has no signal to ask with
+        return ""
     parts = list[str]()
     with suppress(psutil.NoSuchProcess, FileNotFoundError), file.open("r+b", 0) as answers:
-        fcntl.flock(answers, fcntl.LOCK_EX)
+        locks.lock(answers)
         for process in psutil.Process(pid).children(recursive=True)[:MAX_PROCESSES]:
             with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
                 # Only a process that has the file open can answer.
@@ -52,7 +55,7 @@ def stack_below(pid: int, file: Path, copy: str) -> str:
 
 def _ask(process: psutil.Process, answers: IO[bytes]) -> str:
     answers.truncate(0)
-    process.send_signal(STACK_SIGNAL)
+    process.send_signal(signal.SIGURG)
     size = 0
     end = time.monotonic() + ANSWER_SECONDS
     while time.monotonic() < end:

@@ -17,11 +17,10 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from pathlib import Path
 from weakref import WeakKeyDictionary
 
 from quorumlab.sim_core.user_models.model_process.startup import _quorumlab_use as kinds
-from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.checkout import Checkout, original_of
 from quorumlab.sim_core.versions.use import Contents, Record, Use
 
 Events = tuple[str, ...]
@@ -33,7 +32,7 @@ class Usage:
 
     def __init__(self, checkout: Checkout) -> None:
         self.contents = Contents(checkout.version)
-        self._top = str(checkout.top)
+        self._top = checkout.top
         self._project = checkout.project
         self._record = lru_cache(maxsize=16)(self._new_record)
 
@@ -65,9 +64,9 @@ class Usage:
         With `or_around`, a folder that contains the project stands for all of the project.
         """
         for text in {each for path in paths if "\0" not in path for each in _both(path)}:
-            path = Path(text.removeprefix(self._top) or "/")
+            path = original_of(text, self._top, self._project)
             if path.is_relative_to(self._project):
-                yield str(path.relative_to(self._project))
+                yield path.relative_to(self._project).as_posix()
             elif or_around and self._project.is_relative_to(path):
                 yield "."
 

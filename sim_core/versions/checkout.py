@@ -26,6 +26,10 @@ The order of events:
 
 The copy has real files, and no links to the user's, because a run would write through a link, hard or
 symbolic. An overlay mount would avoid the copying, but needs rights that many machines deny.
+
+On Windows, the mirror leaves out the project's drive, and only folders can be linked. A neighbour
+that cannot be linked is copied if the model or `inputs` names it. A run that looks for any other such
+file fails with advice, because it would not give what the model gives by hand.
 """
 
 from __future__ import annotations
@@ -40,14 +44,23 @@ import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from fnmatch import fnmatch
 from functools import cached_property
 from itertools import islice
-from operator import attrgetter
 from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.system.folders.temporary import remove
+from quorumlab.sim_core.system.machine.files import (
+    KEEPS_ACCESS_TIMES,
+    changed_ns,
+    link_to,
+    mode_of,
+    read_at,
+    reason_for,
+)
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.copies import new_folder
 from quorumlab.sim_core.versions.fingerprints import fingerprint, reading, sha256_of
 from quorumlab.sim_core.versions.layout import BYTECODE
@@ -73,7 +86,8 @@ class Stamp(NamedTuple):
     changed_ns: int
 
 
-_stamped = attrgetter("st_mode", "st_ino", "st_size", "st_mtime_ns", "st_ctime_ns")
+def _stamped(found: os.stat_result) -> tuple[int, int, int, int, int]:
+    return mode_of(found), found.st_ino, found.st_size, found.st_mtime_ns, changed_ns(found)
 
 
 class Content(NamedTuple):
@@ -138,29 +152,32 @@ class Checkout:
         self._from_import: dict[Path, bytes] = {}
         self._edited: dict[Path, bytes] = {}
         self._are_stamps_saved = False
+        self._has_gaps = False
         try:
             self._fill()
         except OSError as error:
             self.close()
-            raise FileWriteError(place=self.top, reason=error.strerror) from error
+            raise FileWriteError(place=self.top, reason=reason_for(error)) from error
         self._unread = {path: n for path, n in self.covered.items() if Path(path) in self.first}
         self._read: frozenset[str] = frozenset()
 
     def mirrored(self, original: Path) -> Path:
         """Return the place of an absolute path in the copy."""
-        return self.top / original.relative_to("/")
+        return self.top / original.relative_to(original.anchor)
 
     def original(self, path: Path) -> Path:
         """Return the place outside that a path in the copy stands for."""
-        return Path(str(path).removeprefix(str(self.top)) or "/")
+        return original_of(str(path), self.top, self.project)
 
     def path_of(self, frozen: Path) -> Path:
         """Return the copy of a file, given its absolute path when the version was made."""
-        return Path(os.path.normpath(self.root / os.path.relpath(frozen, self.version.root)))
+        return Path(os.path.normpath(self.root / relative_name(frozen, self.version.root)))
 
     def as_original(self, text: str) -> str:
         """Return a message with the user's own paths."""
-        return text.replace(str(self.top), "")
+        for top in dict.fromkeys((str(self.top), repr(str(self.top))[1:-1], self.top.as_posix())):
+            text = text.replace(top, self.project.drive)
+        return text
 
     def is_private(self, path: Path) -> bool:
         """Return whether a path is in the copy, and no link leads from there to the user's own."""
@@ -193,16 +210,18 @@ class Checkout:
     @cached_property
     def _records_reading(self) -> bool:
         """Whether the file system keeps access times."""
+        if not KEEPS_ACCESS_TIMES:
+            return False
         with tempfile.TemporaryFile(dir=self.own_folder, buffering=0) as file:
             file.write(b"x")
             os.utime(file.fileno(), ns=(LONG_AGO_NS, time.time_ns()))
-            os.pread(file.fileno(), 1, 0)
+            read_at(file.fileno(), 1, 0)
             return os.fstat(file.fileno()).st_atime_ns != LONG_AGO_NS
 
     def settle(self) -> None:
         """Let every run start with what importing the model has written."""
         for path in self.changes():
-            mode = path.lstat().st_mode
+            mode = mode_of(path.lstat())
             if stat.S_ISLNK(mode):
                 self._add(path, Entry("", Kind.LINK, target=str(path.readlink())))
             elif stat.S_ISDIR(mode):
@@ -224,7 +243,7 @@ class Checkout:
                 self._reset_entry(path)
                 self._finish_folder(path.parent)
         except OSError as error:
-            raise FileWriteError(place=self.top, reason=error.strerror) from error
+            raise FileWriteError(place=self.top, reason=reason_for(error)) from error
 
     def edit(self, contents: Mapping[str, bytes]) -> None:
         """Give files of the version other contents, in place of earlier edits. They are no outputs.
@@ -246,12 +265,12 @@ class Checkout:
                         cached.unlink()
                     self._finish_folder(path.parent)
         except OSError as error:
-            raise FileWriteError(place=self.top, reason=error.strerror) from error
+            raise FileWriteError(place=self.top, reason=reason_for(error)) from error
 
     def unread_edits(self, read: Container[str]) -> list[str]:
         """Return the edited files that no program has read. Python is known to have `read` some."""
         present = (path for path in self._edited if str(path) not in read and path.is_file())
-        return sorted(os.path.relpath(path, self.cwd) for path in present if self.is_unread(path))
+        return sorted(relative_name(path, self.cwd) for path in present if self.is_unread(path))
 
     def release(self) -> None:
         """Let the next `reset` treat the held files like all other files, since their process has ended."""
@@ -328,23 +347,58 @@ class Checkout:
     def _place(self, folder: Path, name: str) -> None:
         """Create an entry with all that is below it. One that the project has lost is left out."""
         entry = self._entries[folder][name]
-        path = f"{folder}/{name}"  # text is faster, and there may be thousands of neighbours
+        path = f"{folder}{os.sep}{name}"  # text is faster, and there may be thousands of neighbours
         if entry.kind == Kind.FOLDER:
             os.mkdir(path)
             self._place_entries(folder / name)
         elif entry.kind == Kind.FILE:
             self._place_file(folder / name, entry.mode)
         elif entry.kind == Kind.LINK:
-            os.symlink(self._target_in_copy(self.original(folder), entry.target), path)
-        elif os.path.lexists(original := path.removeprefix(str(self.top))):
-            os.symlink(original, path)
+            if not link_to(self._target_in_copy(self.original(folder), entry.target), path):
+                self._copy_instead(folder, name)
+        else:
+            original = self.project.drive + path.removeprefix(str(self.top))
+            if os.path.lexists(original) and not link_to(original, path):
+                self._copy_instead(folder, name)
         self._note(str(folder), name, path)
         self._are_stamps_saved = False
+
+    def _copy_instead(self, folder: Path, name: str) -> None:
+        """Place a copy where no link can be made, if the model may need it. See `unreachable` for the rest."""
+        original = self.original(folder / name)
+        is_tool = self._entries[folder][name].kind == Kind.TOOL
+        if is_tool and not any(_may_match(original, pattern) for pattern in self._named):
+            self._has_gaps = True
+            return
+        if original.is_dir() and not self.original(folder).is_relative_to(original.resolve()):
+            self._add(folder / name, Entry("", Kind.FOLDER, 0o700))
+            for inner in _neighbours(original, most=None):
+                self._add(folder / name / inner, Entry("", Kind.TOOL if is_tool else Kind.LARGE))
+        else:
+            self._add(folder / name, Entry("", Kind.FILE, 0o600))
+        self._place(folder, name)
+
+    @cached_property
+    def _named(self) -> list[Path]:
+        names = (name for name in self.version.named if not os.path.isabs(name))
+        return [absolute(name, self.start) for name in names]
+
+    def unreachable(self, missed: Iterable[Path]) -> list[str]:
+        """Return the paths that a run has missed although the model would find them by hand."""
+        lacking = []
+        for path in missed if self._has_gaps else ():
+            places = (each for each in (path, *path.parents) if each.is_relative_to(self.top))
+            first = next((each for each in places if str(each.parent) in self._stamps), path)
+            is_left_out = first.name in self._entries.get(first.parent, ())
+            if is_left_out and not self.was_placed(first) and self.original(path).exists():
+                lacking.append(relative_name(path, self.cwd))
+        return sorted(lacking)
 
     def _target_in_copy(self, folder: Path, target: str) -> str:
         """Return a link's target, changed only if it would lead from the copy into the project itself."""
         if absolute(target, folder).is_relative_to(self.project):
-            return f"{self.top}{target}" if Path(target).is_absolute() else target
+            rest = os.path.splitdrive(target)[1]
+            return f"{self.top}{rest}" if Path(target).is_absolute() else target
         real = Path(os.path.realpath(folder / target))
         return str(self.mirrored(real)) if real.is_relative_to(self.project) else target
 
@@ -391,7 +445,7 @@ class Checkout:
         """Return whether every file and folder has its stamp, as after most runs."""
         if self._watched is None:
             self._watched = [
-                (f"{folder}/{name}" if name else folder, stamp)
+                (f"{folder}{os.sep}{name}" if name else folder, stamp)
                 for folder, known in self._stamps.items()
                 for name, stamp in known.items()
                 if not name or not (stat.S_ISLNK(stamp.mode) or stat.S_ISDIR(stamp.mode))
@@ -408,7 +462,7 @@ class Checkout:
         n_found = 0
         for name in {*os.listdir(folder), *known} - {BYTECODE} if is_changed else known:
             was = known.get(name)
-            path = f"{folder}/{name}"
+            path = f"{folder}{os.sep}{name}"
             if not name or (was and not is_changed and stat.S_ISLNK(was.mode)):
                 continue
             now = stamp_of(path)
@@ -421,6 +475,12 @@ class Checkout:
                 yield Path(path)
         if is_changed and not n_found:  # an entry came and went
             self._finish_folder(Path(folder))
+
+
+def original_of(path: str, top: Path, project: Path) -> Path:
+    """Return the place outside that a path in the copy at `top` stands for. Other paths stay."""
+    rest = path.removeprefix(str(top))
+    return Path(path if rest == path else project.drive + (rest or os.sep))
 
 
 def outdated(version: Version, root: Path, skipped: Iterable[Path] = ()) -> list[str]:
@@ -458,11 +518,19 @@ def _tree(path: Path) -> Iterator[Path]:
                 yield from _tree(inner)
 
 
-def _neighbours(folder: Path) -> list[str]:
+def _may_match(path: Path, pattern: Path) -> bool:
+    """Return whether a path is above, at or below the matches of a pattern."""
+    for part, wanted in zip(path.parts, pattern.parts, strict=False):
+        if wanted == "**":
+            break
+        if not fnmatch(part, glob.escape(wanted).replace("[*]", "*")):
+            return False
+    return True
+
+
+def _neighbours(folder: Path, most: int | None = MAX_NEIGHBOURS) -> list[str]:
     try:
         with os.scandir(folder) as entries:
-            return [
-                entry.name for entry in islice(entries, MAX_NEIGHBOURS) if entry.name != BYTECODE
-            ]
+            return [entry.name for entry in islice(entries, most) if entry.name != BYTECODE]
     except (FileNotFoundError, PermissionError):  # another machine, or a folder such as /home
         return []

@@ -12,13 +12,13 @@ the worker can tell, while it still has the copy:
 
 from __future__ import annotations
 
-import os
 import stat
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
 from quorumlab.sim_core.model_interface.outputs import Output
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.checkout import Checkout, Content
 from quorumlab.sim_core.versions.fingerprints import sha256_of_part
 from quorumlab.sim_core.versions.manifest import READ_UNOBSERVED, Opened
@@ -35,7 +35,7 @@ def collect_outputs(
     `beginnings` has what a resumed run found in the files that it appends to.
     """
     for path in changes:
-        name = os.path.relpath(path, checkout.cwd)
+        name = relative_name(path, checkout.cwd)
         mode = path.lstat().st_mode
         if stat.S_ISREG(mode):
             path.chmod(mode | stat.S_IRUSR)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.folders.user_folders import private_folder
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.manifest import Opened, is_ignored
@@ -20,9 +20,9 @@ def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[Doubt]:
         path for path in replaced if str(path.parent) in opened.listed and not path.exists()
     }
     for path in sorted(opened.absent | unlisted):
-        is_hidden = os.path.relpath(path, checkout.root) in checkout.version.outputs
+        is_hidden = relative_name(path, checkout.root) in checkout.version.outputs
         if is_hidden and checkout.original(path).is_file():
-            name = os.path.relpath(path, checkout.cwd)
+            name = relative_name(path, checkout.cwd)
             yield Doubt(
                 "output-not-seen",
                 "The model did not find {subject}, because runs do not see what earlier runs wrote",

@@ -6,7 +6,7 @@ name of their parent folder, and not in their own, because checkpoints contain t
 
 from __future__ import annotations
 
-import os
+import socket
 from collections.abc import Callable
 from pathlib import Path
 
@@ -39,6 +39,6 @@ def remove_abandoned() -> None:
 
 def _all_copies() -> Path:
     """Return the folder of this machine's copies."""
-    parent = private_folder().resolve() / f"checkouts-{for_file(os.uname().nodename)}"
+    parent = private_folder().resolve() / f"checkouts-{for_file(socket.gethostname())}"
     parent.mkdir(exist_ok=True)
     return parent

@@ -43,6 +43,7 @@ from pathlib import Path
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, Output, Outputs
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.files import reason_for, sync_file
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.databases import database_of, is_open_database, unclosed_databases
@@ -57,7 +58,6 @@ from quorumlab.sim_core.versions.placing import (
     repeated_header,
     replacing,
     sha256_after,
-    write_to_disk,
 )
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.written import ANY_CONTENT, LINK, SETTLED, WrittenFiles
@@ -217,7 +217,7 @@ class Delivery:
                 except OSError as error:
                     if error.errno in RETRIED:
                         raise
-                    self._left[f"writing failed ({error.strerror})"][output.name] = None
+                    self._left[f"writing failed ({reason_for(error)})"][output.name] = None
             fault_point("deliver.end")
             if not run.only_missing:
                 self.record.finish(run.name)
@@ -317,7 +317,7 @@ class Delivery:
         kept.parent.mkdir(parents=True, exist_ok=True)
         with replacing(kept, stamp_of(kept), self.record) as temporary:
             shutil.copy2(path, temporary)
-            write_to_disk(temporary)
+            sync_file(temporary)
         self._replaced[output.name] = None
 
     def _append(self, run: _Run, output: Output, path: Path) -> None:
@@ -344,7 +344,7 @@ class Delivery:
         root = self._root(run.outputs.version)
         if output.hiding == "never" or not path.is_relative_to(root):
             return
-        name = str(path.relative_to(root))
+        name = path.relative_to(root).as_posix()
         content = _content_of(output)
         if output.hiding == "always":
             content = ANY_CONTENT

@@ -29,6 +29,8 @@ from typing import BinaryIO, cast
 from quorumlab.sim_core.hashing import content_hash, meaning, sha256_of_streams
 from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.system.machine.files import CLOSING_DROPS_LOCKS, changed_ns
+from quorumlab.sim_core.system.machine.paths import relative_name
 
 MISSING = "missing"
 TOO_MANY = "too many files"
@@ -95,7 +97,7 @@ def fingerprint(path: Path) -> str:
     files = list(islice(files_at(path), MAX_FILES + 1))
     if len(files) > MAX_FILES:
         return TOO_MANY
-    hashes = {os.path.relpath(file, path): _of_file(file) for file in files}
+    hashes = {relative_name(file, path): _of_file(file) for file in files}
     return content_hash(hashes) if hashes else MISSING
 
 
@@ -145,7 +147,7 @@ def reading(path: Path) -> Iterator[BinaryIO]:
     """
     database = os.path.realpath(path).removesuffix("-shm")
     is_in_use = any(os.path.exists(database + ending) for ending in ("-wal", "-journal"))
-    if not (is_in_use and os.access(path, os.R_OK)):
+    if not (CLOSING_DROPS_LOCKS and is_in_use and os.access(path, os.R_OK)):
         with path.open("rb") as file:
             yield file
         return
@@ -166,7 +168,7 @@ def sha256_of_part(path: Path, begin: int, size: int) -> str:
 def _of_file(path: Path) -> str:
     try:
         found = path.stat()
-        if time.time_ns() - found.st_ctime_ns < SETTLED_NS:
+        if time.time_ns() - changed_ns(found) < SETTLED_NS:
             return _read(path)
         stamp = found.st_ino, found.st_mtime_ns, found.st_ctime_ns
         return _remembered(path, found.st_size, stamp)

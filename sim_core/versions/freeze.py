@@ -35,6 +35,8 @@ from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.figure_files import figure_files
 from quorumlab.sim_core.versions.fingerprints import (
     CACHES,
@@ -133,7 +135,7 @@ def freeze(
     optional = (usual | named_inside) - outputs.keys()
     covered = required | {p for p in optional if not ignore.match_file(p.relative_to(root))}
     files, contents = _read(root, covered, declared)
-    for name in (os.path.relpath(path, root) for path in project.edited if path.suffix == ".ipynb"):
+    for name in (relative_name(path, root) for path in project.edited if path.suffix == ".ipynb"):
         if name in files and files[name].is_copied:  # its outputs and texts do not count
             meaning = content_hash(code_cells(contents[files[name].sha256]))
             files[name] = files[name].model_copy(update={"meaning": meaning})
@@ -148,7 +150,7 @@ def freeze(
         files=files,
         folders=_names(folders - {root}, root),
         others=_names(present - covered - folders - outputs.keys(), root),
-        outputs={str(path.relative_to(root)): was for path, was in outputs.items()},
+        outputs={path.relative_to(root).as_posix(): was for path, was in outputs.items()},
         named=tuple(sorted(named)),
         modules=tuple(sorted(mentions.modules)),
         ignore=tuple(project.ignore),
@@ -173,7 +175,7 @@ def _layout(
     start = project.start
 
     def is_shared(folder: Path) -> bool:
-        return ignore.match_file(f"{os.path.relpath(folder, root)}/")
+        return ignore.match_file(f"{relative_name(folder, root)}/")
 
     named = {absolute(name, start) for name in mentions.paths if not os.path.isabs(name)}
     frozen = [root / name for name, file in files.items() if file.is_copied]
@@ -196,7 +198,7 @@ def _layout(
 
 
 def _names(paths: Collection[Path], root: Path) -> tuple[str, ...]:
-    return tuple(sorted(str(path.relative_to(root)) for path in paths))
+    return tuple(sorted(path.relative_to(root).as_posix() for path in paths))
 
 
 def _list(
@@ -219,7 +221,11 @@ def _list(
                 if name not in uncounted:
                     n_entries = n_entries + 1
                     n_bytes = n_bytes + path.stat().st_size
-            elif path.is_dir() and not ignore.match_file(f"{name}/") and not is_foreign(path):
+            elif (
+                path.is_dir()
+                and not ignore.match_file(f"{name.as_posix()}/")
+                and not is_foreign(path)
+            ):
                 target = path.resolve()
                 # A link to a folder above itself would lead the listing in a circle.
                 if target != project.workspace and not folder.resolve().is_relative_to(target):
@@ -258,7 +264,7 @@ def _named(
     """Return the named files to cover, and the names that each run must check for itself."""
     inside: set[Path] = set()
     sources = (path for path in mentions.sources if not path.is_relative_to(project.root))
-    others = {os.path.relpath(path, project.start) for path in sources}
+    others = {relative_name(path, project.start) for path in sources}
     for name in {*mentions.paths, *map(os.path.expanduser, project.inputs)}:
         path = absolute(name, project.start)
         # A run does not find the links that earlier runs have made, nor the files behind them.
@@ -278,7 +284,9 @@ def _named(
 
 def _is_usual_input(path: Path, root: Path) -> bool:
     """Return whether a file counts although the code does not name it."""
-    if NO_INPUTS.match_file(str(path.relative_to(root)).lower()) or is_redirected_output(path):
+    if NO_INPUTS.match_file(path.relative_to(root).as_posix().lower()) or is_redirected_output(
+        path
+    ):
         return False
     is_candidate = path.suffix == ".py" or path.is_relative_to(root / "conf")
     sign = STUDY_FILES.get(path.suffix) if is_candidate else None
@@ -314,11 +322,11 @@ def _read(
             n_bytes += len(content)
         else:
             sha256 = meaning = fingerprint(path)
-        files[str(path.relative_to(root))] = File(
+        files[path.relative_to(root).as_posix()] = File(
             sha256=sha256,
             meaning=meaning,
             is_copied=is_copied,
-            is_executable=os.access(path, os.X_OK),
+            is_executable=IS_UNIX and os.access(path, os.X_OK),
             modified_ns=found.st_mtime_ns,
         )
     return dict(sorted(files.items())), contents

@@ -23,6 +23,8 @@ from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 
 from quorumlab.sim_core.system.folders.user_folders import private_folder
+from quorumlab.sim_core.system.machine.files import mode_of
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, is_of_a_tool
 from quorumlab.sim_core.versions.mentions import is_system
 from quorumlab.sim_core.versions.version import Entry, Kind
@@ -82,7 +84,7 @@ class LayoutBuilder:
             path = pending.pop()
             try:
                 status = path.lstat()
-                kind = self._kind(path, status.st_mode)
+                kind = self._kind(path, mode_of(status))
                 found[path] = self._entry(path, kind, status.st_mode)
                 if kind == Kind.FOLDER:
                     pending += self._children(path)
@@ -115,7 +117,7 @@ class LayoutBuilder:
 
     def _entry(self, path: Path, kind: Kind, mode: int = 0) -> Entry:
         target = str(path.readlink()) if kind == Kind.LINK else ""
-        return Entry(os.path.relpath(path, self._root), kind, stat.S_IMODE(mode), target)
+        return Entry(relative_name(path, self._root), kind, stat.S_IMODE(mode), target)
 
     def _children(self, folder: Path) -> Iterable[Path]:
         return [

@@ -26,6 +26,7 @@ from __future__ import annotations
 
 import os
 import re
+import socket
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -36,6 +37,7 @@ from typing import Any
 from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout, outdated, stamp_of
@@ -88,7 +90,7 @@ class Opened:
         def both(paths: Iterable[str]) -> Iterator[tuple[str, str]]:
             for path in paths:
                 yield path, path
-                if (real := os.path.realpath(path)).startswith(f"{checkout.top}/"):
+                if (real := os.path.realpath(path)).startswith(f"{checkout.top}{os.sep}"):
                     yield real, path
 
         return replace(
@@ -116,7 +118,7 @@ def named_inputs(version: Version, parameters: Any, start: Path, root: Path) -> 
 
 def _needs_watching(version: Version, name: str, start: Path, root: Path) -> bool:
     """Return whether a path is neither covered by a version nor ignored."""
-    inside = os.path.relpath(absolute(name, start), root)
+    inside = relative_name(absolute(name, start), root)
     if not os.path.isabs(name):  # an absolute path leads past the copy
         is_covered = inside in version.folders and not any(
             other.startswith(f"{inside}/") for other in version.others
@@ -184,6 +186,8 @@ class RunInputs:
         written = {*map(Path, opened.written), *changes}
         if names := list(filter(may_have_used, self._outdated(opened, written))):
             raise ModelFailed(no_copy_of(names))
+        if names := checkout.unreachable(opened.absent):
+            raise ModelFailed(f"the run has not found {names[0]}. {how_to_reach(names[0])}")
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         hashes = {name: found for name, found in hashes.items() if may_have_read(name)}
         patterns: set[str] = set()
@@ -191,9 +195,7 @@ class RunInputs:
             if text in checkout.covered:
                 continue
             path = Path(text)
-            name = (
-                os.path.relpath(path, checkout.cwd) if path.is_relative_to(checkout.top) else text
-            )
+            name = relative_name(path, checkout.cwd) if path.is_relative_to(checkout.top) else text
             if is_system(path) or not _needs_watching(version, name, self._start, self._root):
                 continue
             if (as_read := self._hash_as_read(path, stamp)) is not None:
@@ -218,7 +220,7 @@ class RunInputs:
         ]
         if changed and os.environ.get(SHIPPED):
             raise ModelFailed(
-                f"{listed(changed)} on node {os.uname().nodename} is not what the experiment began "
+                f"{listed(changed)} on node {socket.gethostname()} is not what the experiment began "
                 "with. Give all nodes the same file. If the file is not an input of the model, "
                 "add it to ignore=[...]"
             )
@@ -256,7 +258,7 @@ class RunInputs:
             original = checkout.original(path)
             if not original.is_relative_to(self._root):
                 continue
-            name = str(original.relative_to(self._root))
+            name = original.relative_to(self._root).as_posix()
             is_covered = name in version.files
             if path in read:
                 record.add_input(name)
@@ -317,13 +319,18 @@ def _patterns_like(name: Path, folder: Path, written: set[Path]) -> list[str]:
     """Return patterns for further inputs in a listed folder that match no output, the widest first."""
     patterns = (f"{start}*{name.suffix}" for start in ("", re.split(r"[\W\d_]", name.stem)[0]))
     outputs = [path for path in written if path.parent == folder]
-    return [str(name.with_name(p)) for p in patterns if not any(o.match(p) for o in outputs)]
+    return [name.with_name(p).as_posix() for p in patterns if not any(o.match(p) for o in outputs)]
+
+
+def how_to_reach(name: str) -> str:
+    """Return the advice for a path that is `Checkout.unreachable`."""
+    return f"On Windows, runs see such a file only if it is named. Set inputs=[{name}]"
 
 
 def no_copy_of(names: list[str]) -> str:
     """Return why runs of a version cannot be executed any more."""
     return (
-        f"{listed(names)} on {os.uname().nodename} is missing or has changed since the experiment "
+        f"{listed(names)} on {socket.gethostname()} is missing or has changed since the experiment "
         "began, and the workspace has no copy. Restore it, or use quorumlab run to simulate with "
         "the current files. If it is not an input, add it to ignore=[...]"
     )

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from quorumlab.sim_core.system.machine.paths import relative_name, with_slashes
 from quorumlab.sim_core.versions.fingerprints import (
     MAX_COPIED_BYTES,
     code_cells,
@@ -105,12 +106,13 @@ def existing(text: str, base: Path, start: Path) -> str | None:
     is_of_a_tool = os.path.isdir(path) and is_foreign(path) and not path.name.startswith(".")
     if is_around or is_of_a_tool or is_system(path) or next(files_at(path), None) is None:
         return None
-    return str(path) if os.path.isabs(text) else os.path.relpath(path, start)
+    return str(path) if os.path.isabs(text) else relative_name(path, start)
 
 
 def is_system(path: Path) -> bool:
     """Return whether a path belongs to the operating system, and not to anybody's model."""
-    return SYSTEM.match(str(path)) is not None
+    windows = os.environ.get("SYSTEMROOT")
+    return SYSTEM.match(str(path)) is not None or bool(windows and path.is_relative_to(windows))
 
 
 def words_in(text: str) -> set[str]:
@@ -119,6 +121,7 @@ def words_in(text: str) -> set[str]:
     >>> sorted(words_in("select * from '../a.parquet' -- b.csv"))
     ['../a.parquet', 'b.csv']
     """
+    text = with_slashes(text)
     return {*WORD.findall(text), *QUOTED.findall(text)}
 
 

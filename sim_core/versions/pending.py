@@ -16,7 +16,6 @@ replace, from the user's own files.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 from collections.abc import Iterator
@@ -29,6 +28,8 @@ from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.outputs import Output, Outputs
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY
 
 
@@ -54,7 +55,7 @@ class DeliveryRecord:
         except OSError as error:
             raise FileWriteError(place=self._folder, reason=error.strerror) from error
         with file:
-            fcntl.flock(file, fcntl.LOCK_EX)
+            locks.lock(file)
             yield
 
     def add(self, run: str, outputs: Outputs) -> None:
@@ -108,7 +109,7 @@ class DeliveryRecord:
         return self._key(path, content).encode() in self._placed
 
     def _key(self, path: Path, content: str) -> str:
-        return content_hash([os.path.relpath(path, self._workspace), content])[:32]
+        return content_hash([relative_name(path, self._workspace), content])[:32]
 
 
 def _read(path: Path) -> Outputs | None:

@@ -11,7 +11,6 @@ runs append to only once, when the command ends.
 from __future__ import annotations
 
 import codecs
-import fcntl
 import os
 import re
 import shutil
@@ -22,7 +21,9 @@ from pathlib import Path
 
 from quorumlab.sim_core.hashing import sha256_of_streams
 from quorumlab.sim_core.model_interface.outputs import Output
+from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.files import NO_FOLLOW, copy_owner, replace, sync_file
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, sha256_of_part
 from quorumlab.sim_core.versions.pending import DeliveryRecord
@@ -56,27 +57,18 @@ def replacing(path: Path, expected: Stamp | None, record: DeliveryRecord) -> Ite
         fault_point("deliver.write")
         if stamp_of(path) != expected:
             raise ChangedMeanwhile
-        temporary.replace(path)
+        replace(temporary, path)
     finally:
         temporary.unlink(missing_ok=True)
 
 
 def _take_over(path: Path, temporary: Path) -> None:
     """Give a new file what the old one has apart from its content."""
-    write_to_disk(temporary)
+    sync_file(temporary)
     with suppress(FileNotFoundError):  # the caller notices that
-        old = path.stat()
-        for owner in (-1, old.st_uid):
-            with suppress(PermissionError):  # only root gives files away
-                os.chown(temporary, owner, old.st_gid)
+        copy_owner(path.stat(), temporary)
         shutil.copystat(path, temporary)
         os.utime(temporary)
-
-
-def write_to_disk(path: Path) -> None:
-    """Make sure that a file's content outlasts a power cut."""
-    with path.open("rb") as file:
-        os.fsync(file.fileno())
 
 
 def copy_from(source: Path, begin: int, target: Path) -> None:
@@ -95,8 +87,8 @@ def append(source: Path, begin: int, path: Path, record: DeliveryRecord) -> None
     Raises:
         ChangedMeanwhile: somebody has changed it while a large part was being added.
     """
-    with open(os.open(path, os.O_WRONLY | os.O_APPEND | os.O_NOFOLLOW), "ab", 0) as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
+    with open(os.open(path, os.O_WRONLY | os.O_APPEND | NO_FOLLOW), "ab", 0) as file:
+        locks.lock(file)
         size = os.fstat(file.fileno()).st_size
         n_added = source.stat().st_size - begin
         record.announce("append", str(path), size, begin)

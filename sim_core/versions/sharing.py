@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterable
 from pathlib import Path
 
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.layout import MAX_BYTES, MAX_ENTRIES
 from quorumlab.sim_core.versions.mentions import absolute
@@ -20,7 +21,7 @@ def shared_paths(version: Version, named: Iterable[str] = ()) -> list[str]:
     paths += [
         path for path in links if not Path(os.path.realpath(path)).is_relative_to(version.root)
     ]
-    names = [os.path.relpath(path, version.start) for path in paths]
+    names = [relative_name(path, version.start) for path in paths]
     for name in sorted({*version.named, *named}):
         path = absolute(name, version.start)
         if os.path.isabs(name) or layout.keys().isdisjoint((path, *path.parents)):

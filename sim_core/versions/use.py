@@ -33,14 +33,14 @@ records have one hash over all that a run used, so they cannot be converted to a
 from __future__ import annotations
 
 import json
-import os
+import posixpath
 import sys
 import unicodedata
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, fields
 from functools import cached_property
-from pathlib import Path, PurePath
+from pathlib import Path, PurePosixPath
 from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
@@ -51,7 +51,7 @@ from quorumlab.sim_core.versions.version import Kind, Version
 Record = Mapping[str, Any]
 """What a run stores under `used`: the hash `all`, and if it was observed, `seen` and a `Use`."""
 DIGITS = 24
-MODULE_SUFFIXES = (".py", ".pyc", ".so")
+MODULE_SUFFIXES = (".py", ".pyc", ".so", ".pyd")
 PACKAGE_RECORDS = (".dist-info/", ".egg-info/")
 MAX_PATHS = 100
 """A run that uses more counts as using their folders, so that its record stays small."""
@@ -197,7 +197,9 @@ class Contents:
         """Return the files on which a run with this use depends."""
         found = {*self.version.required}
         # Importing a module executes the `__init__.py` of each package above it.
-        packages = {f"{folder}/__init__.py" for name in found for folder in PurePath(name).parents}
+        packages = {
+            f"{folder}/__init__.py" for name in found for folder in PurePosixPath(name).parents
+        }
         for name in map(_folded, {*use.paths, *use.trees, *use.import_folders, *packages}):
             found.update(self._files.get(name.removeprefix("./"), ()))
         for name in map(_folded, use.trees):
@@ -214,7 +216,7 @@ class Contents:
         meanings = self.version.meanings
         asked = {*map(_folded, use.paths | use.trees)}
         packages = {
-            os.path.normpath(f"{folder}/{name}")
+            posixpath.normpath(f"{folder}/{name}")
             for folder in self._import_folders(use)
             for name in map(_folded, use.modules)
         }
@@ -249,7 +251,9 @@ class Contents:
     @cached_property
     def _below(self) -> dict[str, list[str]]:
         names = self.version.meanings
-        return _grouped((str(folder), name) for name in names for folder in PurePath(name).parents)
+        return _grouped(
+            (str(folder), name) for name in names for folder in PurePosixPath(name).parents
+        )
 
     @cached_property
     def _links(self) -> dict[str, str]:

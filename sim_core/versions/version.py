@@ -18,10 +18,11 @@ from functools import cached_property
 from pathlib import Path
 from typing import Annotated, NamedTuple
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, Field, PlainSerializer
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.schema import Added, Frozen, dump_for_key
+from quorumlab.sim_core.system.machine.paths import with_slashes
 from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES, is_of_a_tool
 
 
@@ -33,6 +34,8 @@ def _inside(name: str) -> str:
 
 Inside = Annotated[str, AfterValidator(_inside)]
 """A path relative to the project."""
+Folder = Annotated[Path, PlainSerializer(with_slashes, when_used="json")]
+"""It is stored with `/`, so that a version has the same `id` on every system."""
 
 
 class File(Frozen):
@@ -75,11 +78,11 @@ class Entry(NamedTuple):
 class Version(Frozen):
     """The code, data and libraries that a model runs with."""
 
-    root: Path
+    root: Folder
     """The folder that was frozen."""
-    start: Path
+    start: Folder
     """The model's working folder: `root`, unless the model lies outside the user's project."""
-    workspace: Path
+    workspace: Folder
     """Where the workspace was. If it has moved, the project may have moved with it."""
     files: dict[Inside, File]
     folders: tuple[Inside, ...] = ()

@@ -32,6 +32,8 @@ import psutil
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.system.machine.paths import relative_name
+from quorumlab.sim_core.system.machine.processes import is_in_own_pipeline
 from quorumlab.sim_core.versions.fingerprints import MISSING, files_at, fingerprint
 from quorumlab.sim_core.versions.store import SHIPPED
 
@@ -126,7 +128,7 @@ def note_own_files(workspace: Path, paths: Iterable[Path], *, is_growing: bool =
     record = WrittenFiles(workspace, QUORUMLAB)
     for file in (file for path in paths for file in files_at(path.resolve())):
         content = ANY_CONTENT if is_growing else fingerprint(file)
-        record.add_output(os.path.relpath(file, workspace), content)
+        record.add_output(relative_name(file, workspace), content)
 
 
 def own_files(workspace: Path) -> set[Path]:
@@ -142,7 +144,7 @@ def _files_of_tee() -> frozenset[str]:
     files: set[str] = set()
     for pid in psutil.pids():
         with suppress(OSError, psutil.Error):  # it has ended, or is another user's
-            if os.getpgid(pid) == os.getpgrp() and psutil.Process(pid).name() == "tee":
+            if is_in_own_pipeline(pid) and psutil.Process(pid).name() == "tee":
                 files |= {file.path for file in psutil.Process(pid).open_files()}
     return frozenset(files)
 

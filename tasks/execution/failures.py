@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import shlex
 import threading
 from pathlib import Path
 
@@ -13,6 +11,8 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.session import Session
@@ -65,8 +65,8 @@ def can_debug(settings: ModelSettings) -> bool:
 
 def debug_command(run_key: str, workspace: Path) -> str:
     """Return the command that opens the debugger at a run's failure."""
-    folder = os.path.relpath(workspace)
+    folder = relative_name(workspace)
     command = f"quorumlab replay {run_key[:12]} --pdb"
     if folder != "workspace":
-        command += f" --workspace {shlex.quote(folder)}"
+        command += f" --workspace {shell.quote(folder)}"
     return command

@@ -17,7 +17,6 @@ is an agent in the built-in model's network, not a node of a Ray cluster.
 from __future__ import annotations
 
 import logging
-import os
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
 from pathlib import Path
@@ -25,7 +24,13 @@ from pathlib import Path
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError, ExecutorStartError
 from quorumlab.sim_core.model_interface.needs import Needs
-from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb, usable_processors
+from quorumlab.sim_core.system.machine.operating_system import (
+    IS_UNIX,
+    expect_unix,
+    usable_memory_mb,
+    usable_processors,
+)
+from quorumlab.sim_core.system.machine.processes import lower_priority, niceness
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.inline_executor import InlineExecutor
 from quorumlab.tasks.execution.late_ray import LateRay
@@ -92,7 +97,7 @@ def open_executor(
             executor.reason = failure
         else:
             has_nodes = size != 1 or config.kind != "auto"
-            if chosen.kind != config.kind and _min_nodes(config) > 1 and has_nodes:
+            if IS_UNIX and chosen.kind != config.kind and _min_nodes(config) > 1 and has_nodes:
                 executor.reason = (
                     f"executor={config.kind} uses Ray from {_min_nodes(config):,} nodes"
                 )
@@ -154,7 +159,9 @@ def worth_starting(
         config = preferring_ray(config)
     if config.kind in ("inline", "processes"):
         return config
-    if max(size, 1) < _min_nodes(config):
+    if config.kind != "auto" or config.partitions > 1:
+        expect_unix("Ray")
+    if max(size, 1) < _min_nodes(config) or not IS_UNIX:
         return config.model_copy(update={"kind": "processes"})
     return config.model_copy(update={"kind": "ray_local"}) if config.kind == "auto" else config
 
@@ -213,8 +220,7 @@ def _start(
     shared: SharedRay | None,
 ) -> AbstractContextManager[Executor]:
     if config.kind == "inline":
-        if config.nice > os.getpriority(os.PRIO_PROCESS, 0):
-            os.setpriority(os.PRIO_PROCESS, 0, config.nice)
+        lower_priority(config.nice - niceness())
         return nullcontext(InlineExecutor())
     if config.kind == "processes":
         return _start_processes(config, log, needs)

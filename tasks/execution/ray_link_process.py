@@ -15,11 +15,12 @@ import threading
 import traceback
 from contextlib import closing, suppress
 from importlib import import_module
-from multiprocessing.connection import Connection, Listener
+from multiprocessing.connection import Listener
 from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.command_environment import offer

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import socket
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -11,7 +12,7 @@ import psutil
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.sim_core.system.machine.operating_system import boot_id
+from quorumlab.sim_core.system.machine.operating_system import boot_id, user_id
 
 RAY_RECORD = "ray.json"
 RAY_LOGIN_FILE = "ray.token"
@@ -80,5 +81,5 @@ def find_shared_ray(workspace: Path) -> SharedRay | None:
 
 
 def _location_id(workspace: Path) -> str:
-    machine = "" if psutil.MACOS else os.uname().nodename  # a Mac's name changes with the network
-    return f"{os.getuid()}@{machine}:{workspace.resolve()}"
+    machine = "" if psutil.MACOS else socket.gethostname()  # a Mac's name changes with the network
+    return f"{user_id()}@{machine}:{workspace.resolve()}"

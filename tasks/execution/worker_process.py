@@ -16,10 +16,11 @@ import queue
 import sys
 import threading
 import traceback
-from multiprocessing.connection import Connection
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Placement
+from quorumlab.sim_core.system.machine.pipes import Connection
+from quorumlab.sim_core.system.machine.processes import lower_priority
 from quorumlab.sim_core.system.machine.worker_environment import tune_allocator
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.heartbeats import sending_heartbeats, watch_of
@@ -30,7 +31,7 @@ from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 def main() -> None:
     """Serve the socket until the driver closes it."""
     driver, (nice,) = from_parent()
-    os.nice(int(nice))
+    lower_priority(int(nice))
     tune_allocator()
     try:
         while callable(message := driver.recv()):

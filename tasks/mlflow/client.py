@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import getpass
 import logging
 import os
@@ -22,6 +21,7 @@ from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
+from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.mlflow.connections import keeping_connections
 from quorumlab.tasks.mlflow.database import DATABASE, FILES, provide_database
@@ -137,7 +137,7 @@ def mlflow_client(
         workspace.mkdir(parents=True, exist_ok=True)
         with (workspace / "mlflow.lock").open("w") as lock, warnings.catch_warnings():
             warnings.simplefilter("ignore", SADeprecationWarning)
-            fcntl.flock(lock, fcntl.LOCK_EX)
+            locks.lock(lock)
             if address == tracking_address(TrackingConfig(), workspace):
                 provide_database(workspace)
                 with keeping_connections(address) as pooled_address:

@@ -9,17 +9,16 @@ from __future__ import annotations
 
 import gc
 import os
-import select
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
-from multiprocessing.connection import Connection
 from pathlib import Path
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.system.machine.pipes import Connection, hang_up_test
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.mlflow.client import RETRIES, TIMEOUT, load_mlflow, patiently
 from quorumlab.tasks.mlflow.live.display import Display, end_runs
@@ -76,11 +75,10 @@ def _serve(driver: Connection, ledger: Ledger, reminder: Path) -> None:
 
 def _publish(job: Job, driver: Connection, ledger: Ledger, file: Path) -> Published:
     """Publish the points now, and the parent run once the driver has written the result files."""
-    hung_up = select.poll()
-    hung_up.register(driver, select.POLLHUP)
+    has_hung_up = hang_up_test(driver)
 
     def after_run(n_done: int) -> None:
-        if hung_up.poll(0):
+        if has_hung_up():
             raise EOFError
         job.show_progress(n_done, lambda text: driver.send(("stage", text)))
 

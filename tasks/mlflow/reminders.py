@@ -18,7 +18,6 @@ no longer matches, and the run is not ended.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import secrets
 from collections.abc import Iterator
@@ -32,6 +31,8 @@ from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, WorkspaceError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.folders.workspace_identity import provide_identity
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.files import open_removable
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.client import tracking_address
 
@@ -121,8 +122,8 @@ def is_written(file: Path) -> bool:
 
 def new_reminder(workspace: Path) -> BinaryIO:
     """Create an empty reminder file, and return it open and locked."""
-    file = (workspace / f"{PREFIX}{secrets.token_hex(8)}").open("xb")
-    fcntl.flock(file, fcntl.LOCK_EX)
+    file = open(workspace / f"{PREFIX}{secrets.token_hex(8)}", "xb", opener=open_removable)  # noqa: SIM115
+    locks.lock(file)
     return file
 
 
@@ -137,7 +138,7 @@ def left_reminders(workspace: Path) -> Iterator[BinaryIO]:
         # Skip a file that was just removed, belongs to another user, or is in use.
         with (
             suppress(FileNotFoundError, PermissionError, BlockingIOError),
-            path.open("r+b") as file,
+            open(path, "r+b", opener=open_removable) as file,
         ):
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            locks.lock(file, waits=False)
             yield file

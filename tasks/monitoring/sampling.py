@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 import psutil
 
 from quorumlab.sim_core.system.machine.operating_system import allowed_processors, memory_use
+from quorumlab.sim_core.system.machine.processes import n_open_files
 from quorumlab.tasks.monitoring.issues import Issue
 
 if TYPE_CHECKING:
@@ -160,7 +161,7 @@ def _count_handles(processes: Iterable[psutil.Process]) -> dict[str, float]:
     for process in processes:
         with suppress(psutil.Error):  # the process has exited
             threads += process.num_threads()
-            files += process.num_fds()
+            files += n_open_files(process)
     return {"process_tree_threads": threads, "process_tree_open_files": files}
 
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-import shlex
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -38,6 +37,7 @@ from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.report.methods import Methods, methods_of
 from quorumlab.tasks.report.origin import Origin, origin_of
@@ -102,7 +102,7 @@ def report_data(
     counts = sum(record.state == State.FINISHED for record in records), len(records)
     origin = origin_of(experiment, config, workspace, counts)
     methods = methods_of(found, records, config, origin)
-    command = shlex.join(["quorumlab", "plot", experiment.name])
+    command = shell.join(["quorumlab", "plot", experiment.name])
     return ReportData(
         experiment.name, [origin], results.labels, records, found, methods, (), command
     )

@@ -10,7 +10,6 @@ settings contain a password. Only then is the ZIP file written.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import chdir
 from datetime import UTC, datetime
@@ -39,6 +38,7 @@ from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_file, for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.mentions import absolute
@@ -229,6 +229,6 @@ def _print_summary(
     lines = [f"{target}: {listed(manifest.experiments)}; {size:,.1f} MB"]
     lines += listing
     lines += [f"warning: {text}" for text in warnings]
-    lines.append(f"next: quorumlab reproduce {shlex.quote(str(target))} NEW_FOLDER")
+    lines.append(f"next: quorumlab reproduce {shell.quote(str(target))} NEW_FOLDER")
     for line in lines:
         console.print(for_terminal(line), soft_wrap=True)

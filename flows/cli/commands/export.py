@@ -71,7 +71,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         with filling_whole(target, last=MANIFEST) as new:
             _write_files(place, ledger, experiment, new, console)
             files = sorted(path for path in new.rglob("*") if path.is_file())
-            digests = {str(path.relative_to(new)): sha256_of_file(path) for path in files}
+            digests = {path.relative_to(new).as_posix(): sha256_of_file(path) for path in files}
             manifest = {"experiment": name, "quorumlab": version("quorumlab"), "files": digests}
             write_whole(new / MANIFEST, json.dumps(manifest, indent=2))
             megabytes = sum(path.stat().st_size for path in files) / 1e6

@@ -22,6 +22,8 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.binding import FirstLook
@@ -114,7 +116,7 @@ def init_project(
                 f"cannot write {file}: {error.strerror}. Choose another folder"
             ) from error
         console.out(f"created  {file}", highlight=False)
-    enter = [] if folder.samefile(".") else [f"cd {shlex.quote(str(folder))}"]
+    enter = [] if folder.samefile(".") else [f"cd {shell.quote(str(folder))}"]
     console.out("\n  ".join(["\nNext:", *enter, *advice, "quorumlab up"]), highlight=False)
 
 
@@ -257,9 +259,9 @@ def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str
     """
     source = {"program": settings.program}
     if (parts := parts_of(settings.program)) and parts[0].endswith(".py"):
-        source["program"] = f"{os.path.relpath(parts[0], project)}:{parts[1]}"
+        source["program"] = f"{relative_name(parts[0], project)}:{parts[1]}"
     elif binding_of(settings).kind == "script" and not (project / settings.program).is_file():
-        source["program"] = os.path.relpath(settings.program, project)
+        source["program"] = relative_name(settings.program, project)
     python = Path(settings.python or sys.executable)
     if python.parent != Path(sys.executable).parent:
         source["python"] = str(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -21,6 +20,7 @@ from quorumlab.sim_core.runs.activity import ActivityFiles, Executing
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow, State
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal, plain_output, printable
 from quorumlab.sim_core.text.messages import shortened
 
@@ -144,8 +144,8 @@ def _debug_command(experiment: Experiment, row: RunRow, folder: Path) -> str:
     run = row.run_key[:12]
     settings = _point_settings(experiment, row)
     options = [] if folder == Path("workspace") else ["--workspace", str(folder)]
-    replay = shlex.join(["replay", run, *options])
+    replay = shell.join(["replay", run, *options])
     if "program" not in settings:
-        return f"{shlex.quote(sys.executable)} -m pdb -m quorumlab.flows.cli.main {replay} --debug"
+        return f"{shell.call(sys.executable)} -m pdb -m quorumlab.flows.cli.main {replay} --debug"
     is_python = (settings.get("binding") or {}).get("kind") not in ("command", "program")
     return f"quorumlab {replay} " + ("--pdb" if is_python else f"--script > run_{run}.py")

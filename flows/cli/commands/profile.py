@@ -68,7 +68,7 @@ def profile_run(
     folder = next(candidate for candidate in names if not candidate.exists())
     if config.model == EXTERNAL.name:
         report = _profile_user_model(config, plan, folder, timed, console)
-        report["profile"] = str(folder.relative_to(workspace))
+        report["profile"] = folder.relative_to(workspace).as_posix()
         keep_report(report, workspace)
     else:
         _expect_nothing_timed(timed)

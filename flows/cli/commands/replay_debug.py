@@ -23,6 +23,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import label_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.system.machine.processes import crash_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.frozen import moved_program, todays_version
@@ -103,8 +104,8 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     exit_code = _execute(script, loaded, environment)
     if exit_code == 0:
         console.print("the model has ended without an error. To stop in it, add breakpoint()")
-    elif exit_code < 0:
-        console.print(f"the model's process ended: {signal.Signals(-exit_code).name}")
+    elif crash := crash_of(exit_code):
+        console.print(f"the model's process ended: {crash}")
     return exit_code == 0
 
 

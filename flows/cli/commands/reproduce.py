@@ -28,7 +28,6 @@ produces the results.
 from __future__ import annotations
 
 import re
-import shlex
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import chdir, suppress
@@ -59,6 +58,7 @@ from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.runs.same_run import Agreement
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import VersionStore, version_of
@@ -134,7 +134,7 @@ def reproduce_archive(
         for line in _describe_code_to_run(ledger, experiments, pins if install else []):
             print_line(line)
         if not yes:
-            _expect_consent(console, f"quorumlab reproduce {shlex.join(map(str, (file, folder)))}")
+            _expect_consent(console, f"quorumlab reproduce {shell.join(map(str, (file, folder)))}")
         if install and any("program" in experiment.config for experiment in experiments):
             environment.install(project, requirements, manifest.python, print_line)
             model_python = environment.PYTHON

@@ -58,6 +58,8 @@ from quorumlab.flows.python.notebook.values import copying_iterators
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine.locks import lock, open_to_lock, unlock
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 from quorumlab.sim_core.versions.freeze import FROM_CELLS
@@ -97,12 +99,10 @@ class ModelFile:
         Raises:
             UserError: `write` fails, or a program on another host has replaced the file.
         """
-        import fcntl
-
-        folder = os.open(self.path.parent, os.O_RDONLY)
+        folder = open_to_lock(self.path.parent)
         try:
             with suppress(OSError):  # on a file system without locks, rely on the check below
-                fcntl.flock(folder, fcntl.LOCK_EX)
+                lock(folder)
             self.write()
             yield
             if self.path.read_text("utf-8").partition("\n")[2] != self.text:
@@ -112,7 +112,7 @@ class ModelFile:
                 )
         finally:
             with suppress(OSError):  # a forked process may still have the folder open
-                fcntl.flock(folder, fcntl.LOCK_UN)
+                unlock(folder)
             os.close(folder)
 
     def write(self) -> None:
@@ -311,7 +311,7 @@ def _search_path(draft: Draft) -> list[str]:
             folders.add(Path(spec.origin).parents[spec.submodule_search_locations is not None])
     folders -= {draft.path.parent}
     relative_folders = sorted(
-        {os.path.relpath(folder, project_folder()) for folder in folders} - {"."}
+        {relative_name(folder, project_folder()) for folder in folders} - {"."}
     )
     return ["import sys", f"sys.path[1:1] = {relative_folders!r}"] if relative_folders else []
 

@@ -10,13 +10,13 @@ last step that all their runs reach, and the verdict is withheld if the differen
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping
 
 from quorumlab.sim_core.analysis.comparison.cautions import Evidence
 from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues
 from quorumlab.sim_core.analysis.courses import Course
+from quorumlab.sim_core.system.machine import shell
 
 Courses = Mapping[str, Mapping[Key, Course]]
 """The course of a metric in each run, by the point's label and the run's key."""
@@ -47,7 +47,7 @@ def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
     label = last.labels[0 if lengths.difference < 0 else 1]
     early = [end for end in ends[label].values() if end < full]
     where = f"{min(early):g}" + (f" to {max(early):g}" if max(early) > min(early) else "")
-    alike, own = (shlex.quote(f"last({metric}{w})") for w in (f"[:{int(step) + 1}]", ""))
+    alike, own = (shell.quote(f"last({metric}{w})") for w in (f"[:{int(step) + 1}]", ""))
     return Caution(
         f"{len(early)} of {len(ends[label])} runs of {label} end at step {where}",
         f", not {full:g}. To compare all runs at step {step:g}, pass --metric {alike}. "

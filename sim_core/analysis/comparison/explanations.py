@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable
 from dataclasses import dataclass
 from statistics import median
@@ -20,6 +19,7 @@ from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
 from quorumlab.sim_core.analysis.intervals import with_range
 from quorumlab.sim_core.analysis.uncertainty.ranges import runs_for_percentile
+from quorumlab.sim_core.system.machine import shell
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
@@ -165,7 +165,7 @@ def explanations(report: Report) -> list[str]:
         )
     undirected = [c for c in report.findings if c.verdict in (Verdict.HIGHER, Verdict.LOWER)]
     if undirected and (report.n_points == 2 or report.rankings):
-        name = shlex.quote(undirected[0].metric)
+        name = shell.quote(undirected[0].metric)
         lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
     if any(c.found.test in EXACT for c in report.comparisons):
         lines.append("Metrics that are 0 or 1 get exact tests; [ ] is their interval.")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import re
-import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -18,6 +17,7 @@ from quorumlab.sim_core.analysis.records import NO_ORIGIN, RunRecord
 from quorumlab.sim_core.model_registry import point_names
 from quorumlab.sim_core.runs.derived import is_within, overlap
 from quorumlab.sim_core.runs.point_values import differing_settings, plain_name
+from quorumlab.sim_core.system.machine import shell
 
 TYPED_DIGITS = 6
 SYNTAX = r"\$\{(calc:|parameters\.|\.+)?|[}']"
@@ -232,7 +232,7 @@ def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: st
         return ""
     return (
         f"Note: {point} differs from the baseline in two factors. To isolate one of them, "
-        f"run compare with --baseline={shlex.quote(neighbour)}"
+        f"run compare with --baseline={shell.quote(neighbour)}"
     )
 
 

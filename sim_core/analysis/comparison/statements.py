@@ -7,7 +7,6 @@ statements have the same caution, and let the second one refer to the first.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -24,6 +23,7 @@ from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.tornado import Tornado
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
+from quorumlab.sim_core.system.machine import shell
 
 CAUTION = "Caution:"
 
@@ -76,7 +76,7 @@ def on_last_values(report: Report) -> Iterator[str]:
     for outcome in report.suggestions[:1]:
         yield (
             f"{outcome.metric} stands for its last value. For {outcome.words}, "
-            f"run compare with --metric {shlex.quote(outcome.name)}"
+            f"run compare with --metric {shell.quote(outcome.name)}"
         )
 
 

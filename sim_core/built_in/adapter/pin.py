@@ -28,13 +28,13 @@ change to storage or reports must not invalidate finished runs.
 from __future__ import annotations
 
 from functools import cache
-from os.path import relpath
 from pathlib import Path
 
 import yaml  # type: ignore[import-untyped]
 
 from quorumlab.sim_core.hashing import code_hash
 from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.system.machine.paths import relative_name
 
 PIN_FILE = Path(__file__).with_name("pin.yaml")
 SHARED_RULES = "text/delimited.py"
@@ -64,7 +64,7 @@ def read_pin() -> Pin:
 def file_hashes(folder: Path) -> dict[str, str]:
     """Return the hash of each file's code. Caches and the files of editors do not count."""
     return {
-        relpath(path, folder): code_hash(path)[:32]
+        relative_name(path, folder): code_hash(path)[:32]
         for path in sorted([*folder.rglob("[!.]*[!~]"), folder.parents[1] / SHARED_RULES])
         if path.is_file() and "__pycache__" not in path.parts
     }

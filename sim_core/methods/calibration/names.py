@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-import shlex
 import unicodedata
 from collections.abc import Mapping, Sequence
 
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.tables.cells import Cells
 
 
@@ -46,7 +46,7 @@ def rows_setting(rows: Mapping[str, Sequence[str]]) -> str:
         words = ", ".join(map(_typed, cells))
         value = words if len(cells) == 1 else f"[{words}]"
         parts.append(f"{simple(column)}: {value}")
-    return shlex.quote(f"calibrate.rows={{{', '.join(parts)}}}")
+    return shell.quote(f"calibrate.rows={{{', '.join(parts)}}}")
 
 
 def _typed(cell: str) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import shlex
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, astuple, dataclass
@@ -33,6 +32,7 @@ from quorumlab.sim_core.methods.sensitivity.indices import (
 )
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
 
 Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]
@@ -219,7 +219,7 @@ def withheld(factors: Factors, name: str, samples: int) -> Iterator[str]:
         n = max(factor.replicates_needed or 0 for factor in noisy)
         yield (
             f"Chance swamps the effect of {listed([f.factor for f in noisy])}, which may be large "
-            f"or small. About {n:,} replicates are needed: quorumlab resume {shlex.quote(name)} "
+            f"or small. About {n:,} replicates are needed: quorumlab resume {shell.quote(name)} "
             f"experiment.replicates={n}"
         )
     if vague := [factor.factor for factor in indices if factor.needs_samples]:

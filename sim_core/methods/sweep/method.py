@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -33,6 +32,7 @@ from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_input
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.machine import shell
 
 MAX_COMPARISONS = 2_000
 """Most comparisons made at the end of an experiment. This many take a few seconds."""
@@ -179,7 +179,7 @@ class SweepMethod(Method):
             python = getattr(self.config, "python", None)  # the stored command leaves it out
             command = self.config.output.command
             if python:
-                command += " " + shlex.quote(f"python={python}")
+                command += " " + shell.quote(f"python={python}")
             yield from closer_look(report.sweep, command)
         elif report or (len(so_far.labels) > 1 and not self._is_sampled):
             yield NextStep("next:", ("compare", so_far.name))

@@ -29,7 +29,6 @@ import os
 import random
 import re
 import socket
-import sys
 import threading
 import time
 import uuid
@@ -41,7 +40,8 @@ from pathlib import Path
 from weakref import WeakValueDictionary, finalize
 
 from quorumlab.sim_core.errors import WorkspaceInUse
-from quorumlab.sim_core.system.machine.operating_system import boot_id
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.operating_system import IS_MAC, boot_id
 
 MARK = re.compile(r"\.in-use-(?P<machine>\w+)-\w+-(?P<host>.+)")
 TOUCH_SECONDS = 5.0
@@ -55,13 +55,11 @@ class HostLock:
     """This process's mark. It lasts until `release`, or until nothing refers to it."""
 
     def __init__(self, folder: Path) -> None:
-        import fcntl
-
         self.path = folder / f".in-use-{_machine()}-{uuid.uuid4().hex[:8]}-{_host()}"
         descriptor = os.open(self.path, os.O_RDWR | os.O_CREAT, 0o644)
         released = threading.Event()
         self.release = finalize(self, _release, self.path, descriptor, released, os.getpid())
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        locks.lock(descriptor)
         threading.Thread(target=_touch, args=(self.path, released), daemon=True).start()
 
 
@@ -141,15 +139,9 @@ def mark_of_other_host(folder: Path) -> Path | None:
 
 
 def _state_of(path: Path) -> tuple[bool, bool]:
-    import fcntl
-
     with path.open() as file:  # opening makes NFS fetch the file's present times from its server
         is_fresh = time.time() - os.fstat(file.fileno()).st_mtime < EXPIRY_SECONDS
-        try:
-            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True, is_fresh
-    return False, is_fresh
+        return not locks.try_lock(file, is_shared=True), is_fresh
 
 
 def _is_this_host(host: str, *, is_near: bool) -> bool:
@@ -158,7 +150,7 @@ def _is_this_host(host: str, *, is_near: bool) -> bool:
     Docker makes up a name for each container, and a Mac takes one from each network.
     """
     is_made_up = any(re.fullmatch("[0-9a-f]{12}", name) for name in (host, _host()))
-    return host == _host() or (is_near and (is_made_up or sys.platform == "darwin"))
+    return host == _host() or (is_near and (is_made_up or IS_MAC))
 
 
 def _refusal(mark: Path) -> WorkspaceInUse:

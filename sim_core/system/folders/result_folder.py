@@ -40,6 +40,7 @@ from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, asking_before_writing
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.paths import relative_name
 
 LOG = logging.getLogger("quorumlab.experiment")
 RECORD = ".written"
@@ -126,7 +127,11 @@ class ResultFolder:
                 hashes = self._hashes()
                 recorded = {}
                 self._begin_record(hashes)
-                files = {f"{name}/{f.relative_to(new)}": f for f in new.rglob("*") if f.is_file()}
+                files = {
+                    f"{name}/{f.relative_to(new).as_posix()}": f
+                    for f in new.rglob("*")
+                    if f.is_file()
+                }
                 # These are the runs' own files, and large. `verify` looks after their content.
                 linked = {n for n in files.keys() & hashes if _is_same(self.folder / n, files[n])}
                 for file in files.keys() - linked:
@@ -231,7 +236,7 @@ class ResultFolder:
         for parent, folders, files in os.walk(self.folder / below):
             folders[:] = [name for name in folders if not temporary.NAME.fullmatch(name)]
             links = [name for name in folders if Path(parent, name).is_symlink()]
-            names = (os.path.relpath(Path(parent, name), self.folder) for name in (*files, *links))
+            names = (relative_name(Path(parent, name), self.folder) for name in (*files, *links))
             yield from (name for name in names if name != RECORD)
 
     def _is_plain(self, name: str) -> bool:
@@ -271,7 +276,7 @@ class ResultFolder:
         """Record a new file, and return whether it is to take its place."""
         if not path.is_relative_to(self.folder):
             return True
-        name = str(path.relative_to(self.folder))
+        name = path.relative_to(self.folder).as_posix()
         sha256 = sha256_of_file(new)
         is_as_before = hashes.get(name, [])[-1:] == [sha256]
         self._begin_record(hashes)

@@ -16,7 +16,6 @@ locks.
 
 from __future__ import annotations
 
-import errno
 import hashlib
 import os
 import re
@@ -29,7 +28,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.files import is_own, mode_of, reason_for, unlink
 
 # How a name begins: in TMPDIR, among files that users read, and where sockets need a short path.
 VISIBLE = "quorumlab"
@@ -87,7 +87,7 @@ def filling_whole(target: Path, last: str) -> Iterator[Path]:
             else:
                 new.rename(target)
     except OSError as error:
-        raise FileWriteError(place=target, reason=error.strerror or error) from error
+        raise FileWriteError(place=target, reason=reason_for(error)) from error
 
 
 def can_be_filled(target: Path) -> bool:
@@ -132,8 +132,8 @@ def remove(path: str | Path) -> None:
     """Remove a file, a link or a folder, whatever its mode. No link is followed."""
     path = Path(path)
     with suppress(FileNotFoundError):  # two processes may remove it at once
-        if not stat.S_ISDIR(path.lstat().st_mode):
-            path.unlink()
+        if not stat.S_ISDIR(mode_of(path.lstat())):
+            unlink(path)
             return
         path.chmod(0o700)
         for inner in path.iterdir():
@@ -155,7 +155,7 @@ def _of_this_host(parent: Path | None) -> list[Path]:
 
 
 def _new_locked(parent: Path, prefix: str) -> tuple[Path, int | None]:
-    """Make a folder and lock it. Without locks, as on Windows, no other process takes it over."""
+    """Make a folder and lock it. On a disk without locks, no other process takes it over."""
     while True:  # until it is locked, another process can take the folder for abandoned
         folder = Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
         try:
@@ -180,20 +180,16 @@ def _taken_over(folder: Path) -> Iterator[bool]:
     except OSError:  # in use, just removed, a link, another user's, or on a disk without locks
         lock = None
     try:
-        yield lock is not None and os.fstat(lock).st_uid == os.getuid()
+        yield lock is not None and is_own(os.fstat(lock))
     finally:
         if lock is not None:
             os.close(lock)
 
 
 def _lock(folder: Path) -> int:
-    if not IS_UNIX:
-        raise OSError(errno.ENOLCK, "Windows cannot lock a folder")
-    import fcntl
-
-    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    descriptor = locks.open_to_lock(folder, follows_link=False)
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        locks.lock(descriptor, waits=False)
     except BaseException:
         os.close(descriptor)
         raise

@@ -5,7 +5,8 @@ import stat
 import tempfile
 from pathlib import Path
 
-from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.machine.files import is_own
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX, user_id
 
 
 def is_writable(folder: str) -> bool:
@@ -19,11 +20,11 @@ def private_folder() -> Path:
     """Return a temporary folder that only this user can access, the same each time if possible."""
     if not IS_UNIX:  # on Windows, each user has a temporary folder
         return Path(tempfile.gettempdir())
-    folder = Path(tempfile.gettempdir()) / f"quorumlab-{os.getuid()}"
+    folder = Path(tempfile.gettempdir()) / f"quorumlab-{user_id()}"
     if not os.path.lexists(folder):
         folder.mkdir(mode=0o700, exist_ok=True)
     found = folder.lstat()  # another user could have put code there
-    is_private = found.st_uid == os.getuid() and stat.filemode(found.st_mode) == "drwx------"
+    is_private = is_own(found) and stat.filemode(found.st_mode) == "drwx------"
     return folder if is_private else Path(tempfile.mkdtemp(prefix="quorumlab-"))
 
 

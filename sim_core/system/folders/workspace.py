@@ -18,7 +18,9 @@ from pydantic import ValidationError
 from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
+from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.files import reason_for, replace
 from quorumlab.sim_core.text.messages import describe_validation
 
 UNFINISHED = re.compile(
@@ -70,15 +72,13 @@ def open_workspace(folder: Path) -> Workspace:
     Raises:
         WorkspaceError: it cannot be created, written or locked.
     """
-    import fcntl  # Windows has none, and uses the rest of this module
-
     folder = folder.expanduser().absolute()
     problem = "cannot be written"
     try:
         folder.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryFile(dir=folder) as file:
             problem = "is on a file system without locks"  # SQLite needs them too
-            fcntl.flock(file, fcntl.LOCK_EX)
+            locks.lock(file)
     except OSError as error:
         raise WorkspaceError(
             f"workspace {folder} {problem}: {error.strerror}. Set workspace=FOLDER or "
@@ -192,11 +192,11 @@ def writing_whole(path: Path) -> Iterator[BinaryIO]:
             fault_point("write.file")
             Path(temporary).chmod(0o644)
             if _MAY_WRITE.get()(Path(temporary), path):
-                Path(temporary).replace(path)
+                replace(Path(temporary), path)
             else:
                 Path(temporary).unlink()
         except BaseException:
             Path(temporary).unlink(missing_ok=True)
             raise
     except OSError as error:
-        raise FileWriteError(place=path, reason=error.strerror or error) from error
+        raise FileWriteError(place=path, reason=reason_for(error)) from error

@@ -24,6 +24,8 @@ from pydantic import BaseModel, Field
 
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.system.folders.workspace import writing_whole
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.operating_system import user_id
 
 FILE = "identity.json"
 LOCK = "identity.lock"
@@ -67,15 +69,13 @@ def provide_identity(workspace: Path) -> Identity:
         WorkspaceError: its file is damaged.
         FileWriteError: the workspace cannot be written.
     """
-    import fcntl  # Windows has none
-
     file = workspace.absolute() / FILE
     try:
         stored = _read(file)
         if stored is not None and (stored.path, stored.inode) == (str(file), file.stat().st_ino):
             return stored.identity
         with file.with_name(LOCK).open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+            locks.lock(lock)
             stored = _read(file)
             if stored is None or not _is_original(file, stored):
                 earlier = (*stored.identity.copied_from, stored.identity.id) if stored else ()
@@ -112,7 +112,7 @@ def _user() -> str:
     try:
         return getpass.getuser()
     except (KeyError, OSError):  # users of containers often have no name
-        return str(os.getuid())
+        return user_id()
 
 
 def _read(file: Path) -> _Stored | None:
@@ -138,6 +138,7 @@ def _write(file: Path, identity: Identity) -> Identity:
         )
         new.write(stored.model_dump_json(indent=2).encode())
         new.flush()
-        os.utime(new.fileno(), (now, now))
+        if os.utime in os.supports_fd:  # on Windows, the time of writing is nearly always the same
+            os.utime(new.fileno(), (now, now))
         os.fsync(new.fileno())
     return identity

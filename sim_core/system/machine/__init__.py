@@ -1,5 +1,9 @@
 """The host that this program runs on.
 
+What differs between Linux, macOS and Windows is here: `locks`, `processes`, `pipes`, `files`, `paths`
+and `shell`, with the calls in `windows_api`. `make check` keeps such code out of the other packages.
+A model's process cannot import quorumlab, so it has its own share in `model_process/system`.
+
 `operating_system` says how many processors and how much memory a process may use, also in a
 container or a SLURM job. `worker_environment` limits a worker to one thread. `forked` is the handle
 of a child that a fork server has started. `fault_points` names the places where tests let the

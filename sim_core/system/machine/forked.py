@@ -7,26 +7,16 @@ import select
 import signal
 import socket
 import subprocess
-import sys
 import threading
 import time
 import weakref
 from collections.abc import Sequence
-from pathlib import Path
 
 import psutil
 
 POLL_SECONDS = 0.05
 START_SECONDS = 60.0
 """A server that takes longer to fork counts as gone."""
-
-
-def can_fork() -> bool:
-    """Return whether this system allows forks of a process that has imported libraries.
-
-    Apple's libraries may crash in a fork, and only `/proc` shows the threads of compiled code.
-    """
-    return sys.platform == "linux" and Path("/proc/self/task").is_dir()
 
 
 class ForkedProcess:

@@ -1,8 +1,6 @@
-"""What differs between Linux, macOS and Windows.
+"""What this host offers: its system, its processors and its memory.
 
-This module loads on all three, and without `quorumlab[all]`: functions import psutil and the
-modules that Windows lacks. A model's process cannot import it, because it runs in the user's
-Python.
+This module loads without `quorumlab[all]`, so functions import psutil themselves.
 """
 
 from __future__ import annotations
@@ -20,7 +18,8 @@ from pathlib import Path
 from quorumlab.sim_core.errors import UserError
 
 IS_UNIX = hasattr(os, "fork")
-"""True on Linux, in WSL and on macOS. Windows also lacks their file locks and process groups."""
+"""True on Linux, in WSL and on macOS."""
+IS_MAC = sys.platform == "darwin"
 STOP_SIGNALS = tuple(
     getattr(signal, name)
     for name in ("SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2")
@@ -53,15 +52,39 @@ def expect_unix(feature: str) -> None:
     """
     if not IS_UNIX:
         raise UserError(
-            f"{feature} needs Linux or macOS. On Windows, set up WSL with `wsl --install` and "
-            "install quorumlab there. Without WSL, only `quorumlab compare FILE` works"
+            f"{feature} needs Linux or macOS. On Windows, do without it, or set up WSL with "
+            "`wsl --install` and install quorumlab there"
         )
+
+
+def can_fork() -> bool:
+    """Return whether this system allows forks of a process that has imported libraries.
+
+    Apple's libraries may crash in a fork, and only `/proc` shows the threads of compiled code.
+    """
+    return sys.platform == "linux" and bool(_kernel_file(STATUS))
+
+
+def interrupt_self() -> None:
+    """Send Ctrl-C to this process."""
+    if sys.platform == "win32":  # `os.kill` would end the process at once
+        signal.raise_signal(signal.SIGINT)
+    else:
+        os.kill(os.getpid(), signal.SIGINT)
+
+
+def user_id() -> str:
+    """Return what tells this user from the others of this host."""
+    if sys.platform == "win32":
+        return os.environ.get("USERNAME", "")
+    else:  # noqa: RET505 - mypy skips only a branch
+        return str(os.getuid())
 
 
 def allowed_processors() -> set[int]:
     """Return the numbers of the processors that this process may run on."""
-    has_affinity = hasattr(os, "sched_getaffinity")  # only Linux binds processes to processors
-    return os.sched_getaffinity(0) if has_affinity else set(range(os.cpu_count() or 1))
+    affinity = getattr(os, "sched_getaffinity", None)  # only Linux binds processes to processors
+    return set(affinity(0) if affinity else range(os.cpu_count() or 1))
 
 
 def usable_processors(cgroup: Path = CGROUP, membership: Path = MEMBERSHIP) -> int:
@@ -89,6 +112,8 @@ def is_on_network(folder: Path) -> bool:
 
     real = folder.resolve()
     kinds = {}
+    if real.drive.startswith("\\\\"):  # a share on Windows, to which a mapped drive resolves too
+        return True
     with suppress(FileNotFoundError):  # a Linux without /proc
         kinds = {Path(each.mountpoint): each.fstype for each in psutil.disk_partitions(all=True)}
     kind = next((kinds[path] for path in (real, *real.parents) if path in kinds), "")
@@ -141,11 +166,16 @@ def peak_rss_mb() -> float:
 
     On Linux, `ru_maxrss` starts at the memory of the parent, so a worker would report the driver's.
     """
-    import resource
-
     if found := re.search(r"VmHWM:\s*(\d+) kB", _kernel_file(STATUS)):
         return int(found[1]) / 1024
-    return maxrss_mb(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
+    if sys.platform == "win32":
+        import psutil
+
+        return float(psutil.Process().memory_info().peak_wset) / MIB
+    else:  # noqa: RET505 - mypy skips only a branch
+        import resource
+
+        return maxrss_mb(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
 
 
 def maxrss_mb(maxrss: int) -> float:

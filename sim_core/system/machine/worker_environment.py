@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import sys
 from contextlib import suppress
 
 WORKER_ENVIRONMENT = {
@@ -19,6 +20,8 @@ MALLOC_OPTIONS = {-3: "MALLOC_MMAP_THRESHOLD_", -1: "MALLOC_TRIM_THRESHOLD_"}
 
 def tune_allocator() -> None:
     """Apply the settings for memory in a fork. The C library reads them only when a program starts."""
+    if sys.platform != "linux":
+        return
     with suppress(AttributeError):  # another C library, which ignores the variables too
         for option, name in MALLOC_OPTIONS.items():
             ctypes.CDLL(None).mallopt(option, int(WORKER_ENVIRONMENT[name]))

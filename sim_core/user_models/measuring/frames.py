@@ -78,7 +78,7 @@ class Frames:
             name = file[is_installed.end() :] if is_installed else file.removeprefix(self._stdlib)
             return name, bool(self._home) and file.startswith(self._home)
         if path.is_relative_to(self._checkout.project):
-            return str(path.relative_to(self._checkout.project)), True
+            return path.relative_to(self._checkout.project).as_posix(), True
         return str(path), path.is_absolute()
 
     def _is_in_copy(self, file: str) -> bool:

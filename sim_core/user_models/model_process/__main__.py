@@ -8,6 +8,7 @@ releases are pickles that refer to classes such as `quorumlab_worker.reading.rep
 Any version of Python must be able to read this file, so that one that is too old can say so.
 """
 
+import os
 import sys
 
 PACKAGE = "quorumlab_worker"
@@ -23,7 +24,7 @@ if __name__ == "__main__":
         sys.stdout.flush()
         sys.stdin.read()
         sys.exit(1)
-    folder = __file__.rpartition("/")[0]
+    folder = os.path.dirname(__file__)  # noqa: PTH120
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]  # our modules must not hide the user's
     sys.modules[PACKAGE] = type(sys)(PACKAGE)

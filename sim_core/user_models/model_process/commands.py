@@ -12,16 +12,12 @@ Neither runs in a fork of the server, and both must seed their generators themse
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import re
-import select
-import shlex
 import string
 import subprocess
 import sys
-import termios
 from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress
@@ -40,6 +36,8 @@ from .program_lines import Line, read_line, request_line
 from .protocol import MAX_LINE_BYTES, Unusable, Values
 from .reading.report import Report
 from .reading.text import MAX_BYTES, OUTPUT_CUT, ResultFile, parse_printed
+from .system.descriptors import filled_pipe, has_unread, is_readable, n_unread
+from .system.shell import as_argument, words_of
 
 if TYPE_CHECKING:
     from io import BufferedReader
@@ -69,12 +67,7 @@ def fill(template: str, values: Values) -> tuple[str, dict[str, str]]:
         command += literal
         if field is None:
             continue
-        text = _formatted(field, form, values)
-        if shlex.quote(text) != text:
-            name = f"QUORUMLAB_{len(variables)}"
-            variables[name] = text
-            text = {'"': "${%s}", "'": "'\"${%s}\"'"}.get(_open_quote(command), '"${%s}"') % name
-        command += text
+        command += as_argument(_formatted(field, form, values), command, variables)
     return command, variables
 
 
@@ -91,23 +84,6 @@ def _formatted(field: str, form: str | None, values: Values) -> str:
         return format(value, form or "") if form or isinstance(value, str) else json.dumps(value)
     except (LookupError, TypeError, ValueError) as error:
         raise Unusable(f"cannot fill in {{{field}}} from {value!r:.100}: {error}") from error
-
-
-def _open_quote(command: str) -> str:
-    """Return the quote or bracket that is open at the end of a shell command."""
-    opened = [""]
-    is_escaped = False
-    for mark in re.findall(r"\$\(|.", command, re.DOTALL):
-        inside = opened[-1]
-        if is_escaped or (inside == "'" and mark != "'"):
-            is_escaped = False
-        elif mark == {"(": ")", "$(": ")"}.get(inside, inside):
-            opened.pop()
-        elif mark in ("$(", "`") or (inside != '"' and mark in "'\"("):
-            opened.append(mark)
-        else:
-            is_escaped = mark == "\\"
-    return opened[-1]
 
 
 class Command:
@@ -170,9 +146,8 @@ def _run(template: str, command: str, variables: dict[str, str], report: Report)
     chunks: deque[bytes] = deque()
     size = 0
     kept = 0
-    shell = ["/bin/sh", "-c", command]
     environment = {**os.environ, **variables}
-    with subprocess.Popen(shell, stdout=subprocess.PIPE, env=environment) as process:  # noqa: S603
+    with subprocess.Popen(command, shell=True, stdout=subprocess.PIPE, env=environment) as process:  # noqa: S602
         assert process.stdout is not None
         while chunk := os.read(process.stdout.fileno(), CHUNK_BYTES):
             sys.stderr.buffer.write(chunk)
@@ -201,23 +176,19 @@ class Program:
 
     def answers(self, request: Request) -> bool:
         """Start the program once, and return whether it answers a request as the protocol says."""
-        reading, writing = os.pipe()
+        reading, size = filled_pipe(b"".join(request_line(request)))
         try:
             process = subprocess.Popen(  # noqa: S603
-                shlex.split(self.text), stdin=reading, stdout=subprocess.PIPE
+                words_of(self.text), stdin=reading, stdout=subprocess.PIPE
             )
         except (OSError, ValueError):  # only a shell can start it
             return False
         assert process.stdout is not None
-        os.set_blocking(writing, False)  # it may never read
-        size = os.write(writing, b"".join(request_line(request)))
-        os.close(writing)
 
         def has_read() -> bool:
-            unread = fcntl.ioctl(reading, termios.FIONREAD, bytes(4))
-            return int.from_bytes(unread, sys.byteorder) < size
+            return n_unread(reading) < size
 
-        while not select.select([process.stdout], [], [], SILENT_SECONDS)[0]:
+        while not is_readable(process.stdout.fileno(), SILENT_SECONDS):
             if has_read():
                 return True
         line = process.stdout.readline(MAX_LINE_BYTES)
@@ -256,21 +227,14 @@ class Program:
 
     def _has_printed_more(self) -> bool:
         """Return whether the program has printed anything since its last `done`."""
-        if self.process is None:
-            return False
-        output = cast("BufferedReader", self.process.stdout)
-        os.set_blocking(output.fileno(), False)
-        try:
-            return bool(output.peek())
-        finally:
-            os.set_blocking(output.fileno(), True)
+        return self.process is not None and has_unread(cast("BufferedReader", self.process.stdout))
 
     def _ask(self, request: Request) -> Iterator[Line]:
         is_new = self.process is None
         has_answered = False
         if self.process is None:
             pipe = subprocess.PIPE
-            self.process = subprocess.Popen(shlex.split(self.text), stdin=pipe, stdout=pipe)  # noqa: S603
+            self.process = subprocess.Popen(words_of(self.text), stdin=pipe, stdout=pipe)  # noqa: S603
         assert self.process.stdin is not None
         assert self.process.stdout is not None
         with suppress(BrokenPipeError):

@@ -15,17 +15,15 @@ For example, `log = open("log.csv", "w")` without `close()` gives a complete fil
 from __future__ import annotations
 
 import atexit
-import fcntl
 import gc
 import io
-import os
-import signal
-import stat
 import sys
 import weakref
 from typing import Any
 
 from .protocol import doubt
+from .system.descriptors import descriptors_being_written
+from .system.processes import join_threads
 
 THREAD_SECONDS = 5
 THREAD_STOPPED = doubt(
@@ -64,16 +62,7 @@ def flush_files() -> None:
 
 def files_being_written() -> Files:
     """Return the files that are open for writing, in any language."""
-    found = set()
-    for descriptor in map(int, os.listdir("/dev/fd")):  # noqa: PTH208 - quicker
-        try:
-            if fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY:
-                status = os.fstat(descriptor)
-                if stat.S_ISREG(status.st_mode):
-                    found.add((descriptor, status.st_ino))
-        except OSError:  # noqa: PERF203 - the descriptor of the listing itself
-            pass
-    return found
+    return {(descriptor, status.st_ino) for descriptor, status in descriptors_being_written()}
 
 
 def release_model() -> None:
@@ -87,17 +76,7 @@ def wait_for_threads() -> bool:
     threading = sys.modules.get("threading")
     if threading is None or threading.active_count() == 1:
         return True
-
-    def give_up(*_: object) -> None:
-        raise TimeoutError
-
-    signal.signal(signal.SIGALRM, give_up)
-    signal.alarm(THREAD_SECONDS)
-    try:
-        threading._shutdown()  # noqa: SLF001 - also ends pools of threads, which `join` would not
-    except TimeoutError:
-        return False
-    return signal.alarm(0) > 0  # since 3.13, Python only prints that error
+    return join_threads(threading, THREAD_SECONDS)
 
 
 def end_program() -> None:

@@ -12,15 +12,11 @@ level gets the answer "its import opens a socket".
 Threads count only if they are still there after a trial fork. OpenBLAS ends its own threads before
 a fork, and every model with NumPy would otherwise lose the quick start.
 
-Locks and the threads of compiled code can be seen only in `/proc`. On a system without it, such as
-macOS, the description says `is_fork_unchecked`, and quorumlab compares a short run in a fork with
-the same run in a new interpreter.
+Locks and the threads of compiled code can be seen only in `/proc`. That is one reason why other
+systems than Linux do not fork by default (`reimport`).
 
 State that the model's own modules make at their import, such as a random generator, is no obstacle:
 the fork imports these modules again. See `calling/loading.py`.
-
-psutil is no substitute for `/proc`. On macOS it shows neither locks nor the names of threads, so it
-cannot tell an allocator's thread from a harmful one.
 """
 
 from __future__ import annotations
@@ -33,22 +29,25 @@ import warnings
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+from typing import NoReturn
 
+from .libraries import copy
 from .opened import unnoticed
+from .system.descriptors import open_descriptors
 
 TEST_SECONDS = 60
 HARMLESS_THREADS = ("jemalloc_bg_thd",)
 """PyArrow's allocator returns memory in the background, and works without that."""
 
 
+def may_fork() -> bool:
+    """Return whether quorumlab lets this process fork for its runs."""
+    return bool(copy().get("forks", True))
+
+
 def descriptors(is_of_kind: Callable[[int], bool]) -> set[str]:
     """Return the open descriptors of this process whose mode is of a kind, such as `stat.S_ISREG`."""
-    found = set()
-    for path in list(Path("/dev/fd").iterdir()):
-        with suppress(OSError):  # the listing's own descriptor
-            if is_of_kind(os.fstat(int(path.name)).st_mode):
-                found.add(path.name)
-    return found
+    return {str(number) for number, status in open_descriptors() if is_of_kind(status.st_mode)}
 
 
 def sockets() -> set[str]:
@@ -68,6 +67,8 @@ def has_proc() -> bool:
 @unnoticed()
 def obstacle_to_fork(sockets_before: set[str]) -> str | None:
     """Return why runs cannot start in a fork of this process, or None if they can."""
+    if not may_fork():
+        return None
     if has_proc() and _holds_lock():
         return "its import locks a file"
     if sockets() - sockets_before:
@@ -95,6 +96,41 @@ def holds_in_fork(test: Callable[[], bool]) -> bool:
     return os.waitpid(child, 0)[1] == 0
 
 
+def output_of_fork(work: Callable[[], tuple[bytes, int]]) -> tuple[bytes, int]:
+    """Return the bytes and the exit code that a function gives in a fork. If it raises, the code is 1."""
+    reading, writing = os.pipe()
+    if (child := os.fork()) == 0:
+        exit_code = 1
+        try:
+            content, code = work()
+            with os.fdopen(writing, "wb") as pipe:
+                pipe.write(content)
+            exit_code = code
+        finally:
+            os._exit(exit_code)
+    os.close(writing)
+    with os.fdopen(reading, "rb") as answer:
+        content = answer.read()
+    return content, exit_code_of(child)
+
+
+def exit_code_of(child: int) -> int:
+    """Wait for a fork, and return its exit code, which is negative after a signal."""
+    return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+
+
+def start_fork() -> int:
+    """Fork. Return the child's id in the parent, and 0 in the child."""
+    return os.fork()
+
+
+def replace_process(command: list[str], n_kept: int) -> NoReturn:
+    """Go on as another program, which inherits only the first descriptors."""
+    for descriptor, _ in list(open_descriptors()):
+        os.set_inheritable(descriptor, descriptor < n_kept)
+    os.execv(command[0], command)  # noqa: S606
+
+
 def _has_gpu_library() -> bool:
     """Return whether one is loaded, without asking it for a device: that alone would spoil a fork."""
     build = getattr(sys.modules.get("torch"), "version", None)
@@ -104,7 +140,7 @@ def _has_gpu_library() -> bool:
 
 def n_threads() -> int:
     """Return how many threads this process has that a fork would miss."""
-    if not has_proc():  # those of compiled code are left to the trial
+    if not has_proc():  # those of compiled code cannot be seen
         return len(sys._current_frames())  # noqa: SLF001
     names = []
     for task in Path("/proc/self/task").iterdir():

@@ -52,7 +52,7 @@ from typing import Any
 from . import forking, opened
 from .calling.loading import ImportWatch, is_own_module, loaded_files
 from .calling.seeds import Seeds
-from .libraries import AT_START, copy, is_library, is_well_known
+from .libraries import AT_START, copy, is_library, is_well_known, mirrored
 from .messages import Request, Response
 from .protocol import PACKAGE_FOLDER, PRINTED, is_own_file
 from .startup._quorumlab_use import PATH, TREE
@@ -253,7 +253,7 @@ class _Project:
         of_model = (file for name, file in loaded_files().items() if name not in AT_START)
         loaded = {Path(file) for file in of_model if is_own_file(file)}
         # Above the project, the copy only has links to the unrelated files of those folders.
-        project = Path(copy()["top"] + copy()["root"] if copy() else Path.cwd())
+        project = Path(mirrored(copy()["root"], copy()["top"]) if copy() else Path.cwd())
         files = {*loaded, *project.rglob("*.py"), *project.rglob("*.ipynb")}
         self.names = {name for file in files for name in (file.stem, file.parent.name)}
         """The names under which a run could import code of the project."""

@@ -21,8 +21,8 @@ WELL_KNOWN = frozenset(
 ).union(("mesa", "simpy", "matplotlib", "seaborn", "tqdm", "yaml"))
 """Libraries that keep no folder and no process ID from their import. Python's own count as well."""
 COPY = "QUORUMLAB_COPY"
-"""Variable with the copy's `top` folder, the project's own `root`, the `modules` that it imports, and the
-user's `isolation`."""
+"""Variable with the copy's `top` folder, the project's own `root`, the `modules` that it imports, the
+user's `isolation`, and whether the process `forks`."""
 SHARE_AT = "QUORUMLAB_SHARE_AT"
 """Variable that asks for `shared_libraries`, with the address at which the server is to listen."""
 MAX_HASHED_BYTES = 2**20
@@ -40,12 +40,19 @@ def copy() -> Values:
     return found
 
 
+def mirrored(path: str, top: str) -> str:
+    """Return the place of an absolute path below a folder. The drive of Windows is left out."""
+    return top + os.path.splitdrive(path)[1]
+
+
 def import_from_copy() -> None:
     """Let PYTHONPATH and editable installations that lead into the project lead into its copy."""
     if found := copy():
-        root = f"{found['root']}/"
-        moved = [each for each in sys.path if f"{each}/".startswith(root) and is_own_file(each)]
-        sys.path[:] = [found["top"] + each if each in moved else each for each in sys.path]
+        root = found["root"] + os.sep
+        moved = [
+            each for each in sys.path if f"{each}{os.sep}".startswith(root) and is_own_file(each)
+        ]
+        sys.path[:] = [mirrored(each, found["top"]) if each in moved else each for each in sys.path]
         os.environ[COPY] = json.dumps(dict(found, moved=moved))
 
 
@@ -99,7 +106,7 @@ def is_well_known(package: str) -> bool:
     except ValueError:  # made at run time
         return False
     origin = str(spec and spec.origin)
-    return origin == "frozen" or (origin.startswith(STDLIB) and "-packages/" not in origin)
+    return origin == "frozen" or (origin.startswith(STDLIB) and f"-packages{os.sep}" not in origin)
 
 
 def _place_of(name: str) -> Path | None:

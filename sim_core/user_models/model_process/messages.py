@@ -110,6 +110,7 @@ class Response(TypedDict, total=False):
     warnings: list[Any]
     opened: Values  # the files that it has used, see `opened.report`
     holds_files: bool
+    library_changes: list[str]  # the variables that this run was the first to change
     cpu_seconds: float
     isolation_seconds: float  # from the request to the call of the model
     repeated_imports: tuple[float, str]  # their seconds, and why runs do not share them
@@ -140,7 +141,6 @@ class Description(TypedDict, total=False):
     has_indirect_libraries: bool
     may_use_numpy: bool
     obstacle_to_fork: str | None
-    is_fork_unchecked: bool  # the system does not show all obstacles
     starts_slowly: bool
     can_read_parquet: bool
     wrapper: dict[str, str]  # the `file` of a wrapper, and the `module` and `name` that it imports

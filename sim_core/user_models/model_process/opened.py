@@ -18,12 +18,12 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from posix import stat  # the watches replace that of `os`
 from typing import Any
 
 from .libraries import copy
 from .protocol import PACKAGE_FOLDER
 from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
+from .startup._quorumlab_links import stat
 from .startup._quorumlab_use import USES, SearchWatch
 
 _read: dict[str, list[int] | None] = {}
@@ -74,7 +74,7 @@ def install() -> None:
         journal.parent.mkdir(exist_ok=True)
         journal.touch()
         _watch.journal = os.environ[JOURNAL] = str(journal)
-        folders = filter(None, (f"{PACKAGE_FOLDER}/startup", os.environ.get("PYTHONPATH")))
+        folders = filter(None, (str(Path(PACKAGE_FOLDER, "startup")), os.environ.get("PYTHONPATH")))
         os.environ["PYTHONPATH"] = os.pathsep.join(folders)
     _watch.install()
     SearchWatch(_watch.note, _watch.may_be_of_project).install()

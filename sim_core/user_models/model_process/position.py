@@ -9,11 +9,11 @@ request, because a regular one could disturb the model.
 
 from __future__ import annotations
 
-import faulthandler
 import mmap
 import os
-import signal
 from pathlib import Path
+
+from .system.processes import answer_stack_requests
 
 POSITION = "QUORUMLAB_POSITION"
 """The variable with the folder of both files. `startup/sitecustomize.py` reads it too."""
@@ -21,8 +21,6 @@ STEP = "step"
 STACK = "stack"
 STEP_BYTES = 16
 """The file `STEP` has two integers: the step, and the number of modules while the model is imported."""
-STACK_SIGNAL = signal.SIGURG
-"""A process without a handler ignores it."""
 
 _counters: list[memoryview] = []
 _stack_files: list[int] = []
@@ -42,7 +40,7 @@ def share_position() -> None:
     if folder := os.environ.get(POSITION):
         _counters.append(step_counter(Path(folder)))
         _stack_files.append(os.open(Path(folder, STACK), os.O_WRONLY | os.O_APPEND))
-        faulthandler.register(STACK_SIGNAL, _stack_files[0])
+        answer_stack_requests(_stack_files[0])
 
 
 def note_step(step: int) -> None:

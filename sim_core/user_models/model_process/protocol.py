@@ -23,6 +23,9 @@ MAX_LINE_BYTES = 2**30
 """Limit of one answer."""
 PRINTED = 2
 """Descriptor of the file that takes what the model prints."""
+# Exit codes of a run's process, see `server.finish_and_exit`. A model may itself exit with 0.
+ANSWERED = 117
+ALMOST_ANSWERED = 118
 MAX_ERROR = 2_000
 MAX_FRAMES = 20
 MAX_LISTED = 8

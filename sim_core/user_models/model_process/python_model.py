@@ -105,6 +105,9 @@ class PythonModel:
         self.import_root = ""
         self.module: Any = None
         """The import that runs may share."""
+        self._was_described = False
+        self.has_exit_handlers = False
+        """Whether the model has registered some in this run. Only `reimport` looks."""
         self.seeds = Seeds()
         self.before_import: Callable[[str], None] = lambda _: None
         self._adapters: dict[tuple[str, str], Function] = {}
@@ -128,6 +131,7 @@ class PythonModel:
         earlier = dict(sys.modules)
         with ImportWatch() as watch:
             self.module = self._load()
+        self._was_described = True
         own = own_modules(self.module_name)
         used = self.seeds.used()
         has_state = bool(watch.makers & own.keys()) or watch.has_open_files()
@@ -140,7 +144,7 @@ class PythonModel:
             facts["step_advice"] = self._wrapper(SAME_IN_EVERY_STEP)
         obstacle = forking.obstacle_to_fork(sockets)
         # Draws of a library at its import are no reason to import the model for each run.
-        if used and not (has_state or obstacle) and forking.holds_in_fork(self._draws_nothing):
+        if used and not (has_state or obstacle) and self._has_only_a_library_drawn():
             used = {}
         is_shared = not (used or has_state)
         # What a machine loads at every start, as `sitecustomize`, must not change a guess.
@@ -150,7 +154,6 @@ class PythonModel:
             **facts,
             "known": {"app": app, "used": used, "own": list(own), "is_shared": is_shared},
             "obstacle_to_fork": obstacle,
-            "is_fork_unchecked": not forking.has_proc(),
             "starts_slowly": bool(obstacle) or not is_shared or "numba" in sys.modules,
             "wrapper": self._place_of_wrapper(),
             "docstrings": docstrings_of(factory, *facts["signatures"]),
@@ -160,13 +163,27 @@ class PythonModel:
             "may_use_numpy": may_use_numpy(),
         }
 
+    def _has_only_a_library_drawn(self) -> bool:
+        if forking.may_fork():
+            return forking.holds_in_fork(self._draws_nothing)
+        try:
+            return self._draws_nothing()
+        except Exception:  # noqa: BLE001 - it cannot be imported twice, which the first run finds too
+            self.module = None
+            return False
+
+    def drop_import(self) -> None:
+        """Let go of the model's module, so that the next run imports it again."""
+        self.module = None
+        self._adapters.clear()
+
     def _draws_nothing(self) -> bool:
         """Import the model's own code again, and return whether only a library has drawn before."""
         self.seeds.after_import({})
         os.chdir(self.folder)
         for name in own_modules(self.module_name):
             forget(name)
-        self._load()
+        self.module = self._load()
         return not self.seeds.used()
 
     def expect(self, request: Request) -> None:
@@ -197,7 +214,7 @@ class PythonModel:
         try:
             module = self._load()
         except Exception as error:
-            if self.module is None or request["isolation"] == "none":
+            if not self._was_described or request["isolation"] == "none":
                 raise
             raise ImportedTwice from error
         self.seeds.after_import(known["used"])
@@ -426,7 +443,7 @@ class PythonModel:
         if isinstance(error, NeedsWrapper):
             raise Unusable(self._wrapper(str(error))) from error
         raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
-        is_our_call = raised_in.startswith(PACKAGE_FOLDER) or raised_in.endswith("/mesa/model.py")
+        is_our_call = raised_in.startswith(PACKAGE_FOLDER) or Path(raised_in).match("mesa/model.py")
         if not isinstance(error, TypeError) or not is_our_call or "argument" not in str(error):
             raise error
         raise Unusable(self._wrapper(f"TypeError: {error}")) from error

@@ -53,6 +53,8 @@ class PythonScript:
         self.folder = Path.cwd()
         self.file = Path(target).absolute()
         self.seeds = Seeds()
+        self.has_exit_handlers = False
+        """Whether the script has registered some in this run. Only `reimport` looks."""
         self._own_main = sys.modules["__main__"]  # keeps it alive when a run replaces it
 
     def describe(self, *, may_import: bool) -> Description:
@@ -76,7 +78,6 @@ class PythonScript:
             "form": "script",
             "known": {"source": source, "constants": constants},
             "obstacle_to_fork": forking.obstacle_to_fork(sockets),
-            "is_fork_unchecked": not forking.has_proc(),
             "libraries": library_versions(),
             "may_use_numpy": may_use_numpy(),
         }
@@ -98,7 +99,8 @@ class PythonScript:
         self.seeds.start(request)
         module = self._run(request["notebook"])
         _wait_for_threads()
-        if request["isolation"] != "none":  # or the handlers of libraries would end later runs too
+        is_shared = request["isolation"] in ("none", "reimport")
+        if not is_shared or self.has_exit_handlers:  # those of libraries would end later runs too
             atexit._run_exitfuncs()  # noqa: SLF001
         flush_files()
         reporters = self._reporters(request)  # only now, to share the script's imports

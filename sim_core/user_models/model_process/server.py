@@ -13,7 +13,8 @@ The order of events:
 3. Each later request names its `isolation`, which `user_models/isolation.py` has chosen. With
    `fork`, a child answers and exits. With `process`, the child first replaces itself by a new
    interpreter, which imports the model again. With `none`, the server answers itself, as it also
-   does for commands and programs, which have their own processes anyway.
+   does for commands and programs, which have their own processes anyway. With `reimport`, it answers
+   itself and then forgets the model (`reimport`). Such a server starts a new interpreter without a fork.
 4. The server waits for the child. An exception of the model is an ordinary response with `error`.
    But if the child dies, say of a segmentation fault, the server dies of the same signal. quorumlab
    then reports that signal, and starts a new server for the next run.
@@ -35,17 +36,15 @@ import atexit
 import gc
 import json
 import os
-import resource
-import signal
 import sys
 import tempfile
 import time
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
-from typing import IO, NoReturn, cast
+from typing import IO, TYPE_CHECKING, NoReturn, cast
 
-from . import opened
+from . import forking, opened
 from .calling.head_start import HEAD_START, import_libraries_and_wait
 from .calling.loading import ImportedTwice
 from .ending import (
@@ -59,16 +58,16 @@ from .ending import (
     wait_for_threads,
 )
 from .libraries import SHARE_AT, copy, import_from_copy
-from .messages import Request, Response
+from .messages import Description, Request, Response
 from .position import share_position
-from .protocol import PACKAGE_FOLDER, PRINTED, format_error
+from .protocol import ALMOST_ANSWERED, ANSWERED, PACKAGE_FOLDER, PRINTED, format_error
 from .python_model import PythonModel
+from .system.processes import IS_UNIX, exit_like, peak_rss_mb, seconds_of_children
 from .target import Target
-from .watcher import exit_like, start_watcher
+from .trials.trial import end_protection
 
-# Exit codes of a run's process, see `answer_and_exit`. A model may itself exit with 0.
-ANSWERED = 117
-ALMOST_ANSWERED = 118
+if TYPE_CHECKING:
+    from .reimport import Reimport
 
 OWN_FILES = 4
 """Standard output and error, which go to a file, and the two of `position`."""
@@ -77,12 +76,12 @@ OWN_FILES = 4
 ONCE = "--once"
 UNLOADED = "--unloaded"
 
-RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
-
 
 def main(target: str, mode: str = "") -> None:
     """Answer requests until stdin ends. An empty request asks for the model's description."""
-    if not mode:
+    if IS_UNIX and not mode:
+        from .watcher import start_watcher
+
         start_watcher()
     # The pipes get other descriptors, so that the model cannot print into or read from them.
     responses = os.fdopen(os.dup(1), "wb")
@@ -105,6 +104,8 @@ def main(target: str, mode: str = "") -> None:
         model.python.before_import = SharedImport(
             address, model, (requests, responses), reply
         ).pause
+    if not forking.may_fork() and mode != ONCE:
+        serve_without_forks(model, requests, responses)
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:
@@ -127,6 +128,79 @@ def main(target: str, mode: str = "") -> None:
             isolate(model, request, responses, prepare_forks())
 
 
+def serve_without_forks(model: Target, requests: IO[bytes], responses: IO[bytes]) -> None:
+    """Answer requests until stdin ends, in this process or in new interpreters."""
+    from .reimport import Reimport  # a server that forks starts sooner without it
+
+    chosen = copy().get("isolation")
+    shared = None
+    for line in requests:
+        request = json.loads(line)
+        if not request and chosen == "process" and model.python is not None:
+            if IS_UNIX:  # a spare process may have to pause in this import
+                answer_and_stay(model, request, responses)
+                replace_interpreter(model, requests, responses, UNLOADED)
+            ask_new_interpreter(model, request, responses)  # runs may need what the import holds
+        elif not request:
+            files = files_being_written()
+            description = answer(model, request, responses)
+            if chosen != "none" and model.python is not None and "error" not in description:
+                own = cast("Description", description).get("known", {}).get("own", [])
+                shared = Reimport(model.python, own, files)
+                opened.forget_written(list(opened.written))
+            freeze_objects()
+            send(responses, description)
+        elif not model.is_python(request) or request["isolation"] == "none":
+            answer_and_stay(model, request, responses)
+        elif request["task"] == "script":  # it has an interpreter of its own anyway
+            with opened.unnoticed():
+                send(responses, answer(model, request, responses))
+        elif request["isolation"] == "reimport" and shared is not None and shared.is_usable:
+            try:
+                answer_and_forget(model, request, responses, shared)
+            except ImportedTwice:
+                shared.clean_up()
+                shared.is_usable = False
+                ask_new_interpreter(model, request, responses)
+        else:
+            ask_new_interpreter(model, request, responses)
+
+
+def answer_and_forget(
+    model: Target, request: Request, responses: IO[bytes], shared: Reimport
+) -> None:
+    """Answer in this process, and clean up for the next run. If that is not possible, end."""
+    before = files_being_written()
+    try:
+        last = answer(model, request, responses)
+    finally:
+        if request.get("is_protected"):
+            end_protection()
+    with opened.unnoticed():
+        is_clean = shared.clean_up()
+    if not is_clean:
+        finish_and_exit(last, responses, before, is_server=True)
+    last["library_changes"] = shared.library_changes()
+    opened.forget_written(list(opened.written))
+    send(responses, last)
+
+
+def ask_new_interpreter(model: Target, request: Request, responses: IO[bytes]) -> None:
+    """Let a new interpreter answer. If that dies, die in the same way, for quorumlab to report."""
+    with opened.unnoticed(), tempfile.TemporaryFile() as file:
+        import subprocess  # it imports `threading`, which slows every fork
+
+        send(file, request | {"isolation": "process"} if request else request)
+        file.seek(0)
+        command = _command(model, ONCE)
+        exit_code = subprocess.call(command, stdin=file, stdout=responses, cwd=model.folder)  # noqa: S603
+    _after_child(exit_code, responses)
+
+
+def _command(model: Target, mode: str) -> list[str]:
+    return [sys.executable, "-u", str(Path(PACKAGE_FOLDER, "__main__.py")), model.text, mode]
+
+
 def refuse_breakpoint(*_: object, **__: object) -> NoReturn:
     """Stand in for the debugger, which would find no terminal."""
     raise RuntimeError("breakpoint() stops only under quorumlab replay RUN --pdb")
@@ -142,7 +216,7 @@ def prepare_forks() -> Files:
 
 def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Files) -> None:
     """Answer in a child process. If that dies, die in the same way, for quorumlab to report."""
-    child = os.fork()
+    child = forking.start_fork()
     if child == 0:
         if request["isolation"] == "fork":
             atexit._clear()  # noqa: SLF001 - these handlers clean up what later runs need
@@ -152,14 +226,16 @@ def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Fi
                 pass
         # The request wants a new interpreter, or the model cannot be imported twice in one.
         become_fresh_interpreter(model, request, responses)
-    status = os.waitpid(child, 0)[1]
-    exit_code = os.waitstatus_to_exitcode(status)
+    _after_child(forking.exit_code_of(child), responses)
+
+
+def _after_child(exit_code: int, responses: IO[bytes]) -> None:
     if exit_code == ALMOST_ANSWERED:
         # The child's files are complete now, so quorumlab may have its last response.
         responses.write(b"\n")
         responses.flush()
     elif exit_code != ANSWERED:
-        exit_like(status)
+        exit_like(exit_code)
 
 
 def become_fresh_interpreter(model: Target, request: Request, responses: IO[bytes]) -> NoReturn:
@@ -176,26 +252,29 @@ def replace_interpreter(
     """Go on in a new interpreter, which has none of this one's threads, sockets and locks."""
     os.dup2(requests.fileno(), 0)
     os.dup2(responses.fileno(), 1)
-    for path in list(Path("/dev/fd").iterdir()):
-        with suppress(OSError):  # the listing's own descriptor
-            os.set_inheritable(int(path.name), int(path.name) <= PRINTED)
     os.chdir(model.folder)  # the import may have left it
-    command = [sys.executable, "-u", f"{PACKAGE_FOLDER}/__main__.py", model.text, mode]
-    os.execv(sys.executable, command)  # noqa: S606
+    forking.replace_process(_command(model, mode), n_kept=PRINTED + 1)
 
 
 def answer_and_exit(
     model: Target, request: Request, responses: IO[bytes], before: Files
 ) -> NoReturn:
-    """Answer, and end as the model's own program would.
-
-    Python's full shutdown is slow, so it happens only if a file is open that was not `before`.
-    The parent then ends the line of the last response, when that file is complete.
-    """
-    is_run = request["task"] is None and request["isolation"] == "fork"
+    """Answer, and end as the model's own program would."""
+    is_run = bool(request) and request["task"] is None and request["isolation"] == "fork"
     with model.late_imports.watching() if is_run else nullcontext(Response()) as cost:
         last = answer(model, request, responses)
     last.update(cost)
+    finish_and_exit(last, responses, before)
+
+
+def finish_and_exit(
+    last: Response, responses: IO[bytes], before: Files, *, is_server: bool = False
+) -> NoReturn:
+    """Complete the model's files, send the last response, and exit.
+
+    Python's full shutdown is slow, so it happens only if a file is open that was not `before`. The line
+    of the last response is then left open, and counts when this process has ended. So does a server's.
+    """
     has_ended = wait_for_threads()
     end_program()
     if not has_ended and "warnings" in last:
@@ -203,8 +282,8 @@ def answer_and_exit(
     if "opened" in last:
         last["opened"] = opened.report()
     if not has_ended or files_being_written() <= before:
-        send(responses, last)
-        os._exit(ANSWERED)
+        send(responses, last, end=b"" if is_server else b"\n")
+        os._exit(ALMOST_ANSWERED if is_server else ANSWERED)
     send(responses, last, end=b"")
     gc.unfreeze()
     sys.exit(ALMOST_ANSWERED)
@@ -240,8 +319,11 @@ def answer(model: Target, request: Request, responses: IO[bytes]) -> Response:
                 send(responses, last)
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
         return {"error": format_error(error)}
-    rss_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / RSS_PER_MIB
-    return last | {"cpu_seconds": cpu_seconds() - used, "rss_mb": rss_mb, "opened": opened.report()}
+    return last | {
+        "cpu_seconds": cpu_seconds() - used,
+        "rss_mb": peak_rss_mb(),
+        "opened": opened.report(),
+    }
 
 
 def send(stream: IO[bytes], message: Request | Response, end: bytes = b"\n") -> None:
@@ -254,10 +336,10 @@ def send_and_wait(responses: IO[bytes], requests: IO[bytes], message: Response) 
     """Send a response, and wait for the next request. Without one, the watcher ends this process."""
     send(responses, message)
     if not requests.readline():
-        signal.pause()
+        while True:
+            time.sleep(60)
 
 
 def cpu_seconds() -> float:
     """Return the CPU time of this process and its finished children."""
-    children = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return time.process_time() + children.ru_utime + children.ru_stime
+    return time.process_time() + seconds_of_children()

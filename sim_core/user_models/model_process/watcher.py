@@ -17,6 +17,8 @@ The watcher waits for one of two events:
 For example, a model starts a solver with `start_new_session=True`, and the user kills the command
 with SIGKILL. Killing the process group would miss the solver. But on Linux the watcher adopts every
 descendant whose parent has ended, and so finds the solver among its own children.
+
+Windows needs no watcher, because the model's process is in a job there (`system/machine/windows_api.py`).
 """
 
 from __future__ import annotations
@@ -27,9 +29,9 @@ import signal
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import NoReturn
 
 from .libraries import copy
+from .system.processes import exit_like
 
 REMOVE = 'sleep 1; chmod -R u+rwx "$0"; rm -rf "$0"'
 """Neither command follows the links in a folder."""
@@ -62,7 +64,7 @@ def start_watcher() -> None:
             if is_abandoned(0):
                 end_all()
             kill_descendants()
-            exit_like(status)
+            exit_like(os.waitstatus_to_exitcode(status))
 
     def wait_for_end(*_: object) -> None:
         adopt_orphans(is_on=False)
@@ -140,12 +142,3 @@ def children() -> set[int]:
             if int((path / "stat").read_bytes().rpartition(b")")[2].split()[1]) == os.getpid():
                 found.add(int(path.name))
     return found
-
-
-def exit_like(status: int) -> NoReturn:
-    """End with the exit code or signal of a child."""
-    if os.WIFSIGNALED(status):
-        with suppress(OSError):  # SIGKILL cannot be set
-            signal.signal(os.WTERMSIG(status), signal.SIG_DFL)
-        os.kill(os.getpid(), os.WTERMSIG(status))
-    os._exit(os.WEXITSTATUS(status))

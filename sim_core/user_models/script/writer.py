@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import difflib
-import os
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
@@ -135,11 +135,11 @@ def _edits(settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel
         if name != files.notebook and new != files.originals[name]
     }
     if changed:
-        yield f"top = work_in_a_copy({os.path.relpath(version.root, version.start)!r})"
+        yield f"top = work_in_a_copy({relative_name(version.root, version.start)!r})"
     for name, content in changed.items():
         old = files.originals[name].splitlines(keepends=True)
         new = content.splitlines(keepends=True)
-        path = os.path.relpath(version.root / name, version.start)
+        path = relative_name(version.root / name, version.start)
         differences = difflib.SequenceMatcher(None, old, new).get_opcodes()
         for tag, old_start, old_end, new_start, new_end in reversed(differences):
             if tag != "equal":

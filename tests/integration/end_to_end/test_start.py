@@ -10,7 +10,7 @@ import pandas as pd
 import psutil
 import pytest
 
-from quorumlab.sim_core.system.machine.forked import can_fork
+from quorumlab.sim_core.system.machine.operating_system import can_fork
 from tests.support.commands.children import command_after
 from tests.support.commands.program import Program
 
@@ -39,8 +39,8 @@ def wait():
 """
 WATCH = """
 import os, sys, threading
-from quorumlab.sim_core.system.machine import forked
-forked.can_fork = lambda: {may_fork}
+from quorumlab.sim_core.system.machine import operating_system
+operating_system.can_fork = lambda: {may_fork}
 
 def note(*facts):
     with open({log!r}, "a") as file:

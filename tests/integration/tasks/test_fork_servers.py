@@ -7,7 +7,7 @@ from textwrap import dedent
 
 import pytest
 
-from quorumlab.sim_core.system.machine.forked import can_fork
+from quorumlab.sim_core.system.machine.operating_system import can_fork
 
 pytestmark = pytest.mark.skipif(not can_fork(), reason="this system starts interpreters")
 

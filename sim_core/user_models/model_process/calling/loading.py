@@ -32,6 +32,7 @@ from ..libraries import copy
 from ..position import note_modules
 from ..protocol import PACKAGE_FOLDER, is_own_file
 from ..startup._quorumlab_links import is_in_copy
+from ..system.processes import IS_UNIX
 
 
 class ImportedTwice(BaseException):
@@ -60,7 +61,9 @@ def is_script(target: str) -> bool:
 
 def may_be_started(target: str, folder: Path) -> bool:
     """Return whether a script is also a command, as an executable `./model.py` is."""
-    return "/" in target and target.endswith(".py") and os.access(folder / target, os.X_OK)
+    return (
+        IS_UNIX and "/" in target and target.endswith(".py") and os.access(folder / target, os.X_OK)
+    )
 
 
 def locate(location: str) -> str:
@@ -119,7 +122,9 @@ def load(location: str, module_name: str) -> Any:
     """
     module = importlib.import_module(module_name)
     file = getattr(module, "__file__", None) or ""
-    if location.endswith(".py") and not file.endswith(str(Path(location))):
+    if location.endswith(".py") and not os.path.normcase(file).endswith(
+        os.path.normcase(Path(location))
+    ):
         name = Path(location).name
         raise ImportError(f"{name} has the same name as another Python module: rename it")
     return module
@@ -148,7 +153,7 @@ def loaded_files() -> dict[str, str]:
 def own_modules(module_name: str) -> dict[str, str]:
     """Return the files of the model's loaded modules by name. An installed model has its folder."""
     main = getattr(sys.modules[module_name], "__file__", None) or module_name
-    beside = f"{Path(main).parent}/" if "." in module_name else main
+    beside = f"{Path(main).parent}{os.sep}" if "." in module_name else main
     return {
         name: file
         for name, file in loaded_files().items()

@@ -28,7 +28,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from .. import opened
-from ..libraries import copy
+from ..libraries import copy, mirrored
 from ..protocol import Unusable, Values
 from .state_file import PIECE_BYTES
 
@@ -39,7 +39,11 @@ OPCODES: dict[type, bytes] = {str: b"\x8d", bytes: b"\x8e", bytearray: b"\x96"}
 def place() -> dict[str, str]:
     """Return where this process works."""
     top = Path(copy()["top"])
-    return {"copy": top.name, "root": f"{top.parent}{copy()['root']}", "parent": str(top.parent)}
+    return {
+        "copy": top.name,
+        "root": mirrored(copy()["root"], str(top.parent)),
+        "parent": str(top.parent),
+    }
 
 
 @contextmanager
@@ -56,7 +60,7 @@ def relocated(file: IO[bytes], then: Values, now: Values) -> Iterator[IO[bytes]]
         return
     with opened.unnoticed():
         rewritten = tempfile.TemporaryFile()  # noqa: SIM115 - closed below
-    old, new = (os.fsencode(f"{each['parent']}/{each['copy']}") for each in (then, now))
+    old, new = (os.fsencode(f"{each['parent']}{os.sep}{each['copy']}") for each in (then, now))
     with rewritten:
         _rewrite(file, rewritten, old, new)
         rewritten.seek(0)
@@ -68,7 +72,7 @@ def _rewrite(source: IO[bytes], target: IO[bytes], old: bytes, new: bytes) -> No
 
     The marks of its frames are left out, because their lengths would be wrong. They are optional.
     """
-    name = old.rpartition(b"/")[2]
+    name = old.rpartition(os.sep.encode())[2]
     done = 0
     for opcode, value, start in pickletools.genops(source):
         content = value.encode("utf-8", "surrogatepass") if isinstance(value, str) else value

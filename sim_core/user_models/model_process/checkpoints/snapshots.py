@@ -32,9 +32,7 @@ import hashlib
 import inspect
 import io
 import json
-import os
 import random
-import resource
 import stat
 import time
 import zlib
@@ -46,12 +44,14 @@ from .. import opened
 from ..calling.intervention import Intervention, function_in
 from ..calling.loading import own_modules
 from ..calling.stepping import Stepper
+from ..forking import output_of_fork
 from ..generators import generator_states, set_generator_states, state_of
 from ..hooks import counters_of_mesa
 from ..messages import Request, Response
 from ..protocol import Unusable, Values, doubt
 from ..reading.collections_log import DATA, lacks_earlier_values
 from ..reading.collectors import collectors_of
+from ..system.processes import seconds_of_children
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
 from .earlier_format import FORMAT, expect_complete, expect_nothing_at_risk
@@ -82,7 +82,8 @@ STEPPER = "driver"
 OF_THE_STEPPER = ("length", "report", "members", "changed")
 """The stepper's attributes that are kept beside the bytes of a model that saves itself."""
 MAX_NAMED_SETS = 3
-SAVED, FAILED, WARNED = range(3)
+SAVED = 0
+WARNED = 2
 """Exit codes of the process that takes a snapshot."""
 
 
@@ -191,8 +192,7 @@ def _step(stepper: Stepper, change: Intervention | None) -> Values:
 
 def _processor_seconds() -> float:
     """Return the time of this process and its ended children. Unlike the clock, it ignores other load."""
-    children = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return time.process_time() + children.ru_utime + children.ru_stime
+    return time.process_time() + seconds_of_children()
 
 
 def _of_warm_up(warning: Values) -> Values:
@@ -222,23 +222,14 @@ def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
 
     Pickling reads the `__dict__` of each object, and in Python an object stays slower after that.
     """
-    reading, writing = os.pipe()
     generators = generator_states()
-    child = os.fork()
-    if child == 0:
+
+    def in_child() -> tuple[bytes, int]:
         set_generator_states(generators)  # Python and Numba seed theirs anew in a fork
-        exit_code = FAILED
-        try:
-            taken = take()
-            with os.fdopen(writing, "wb") as pipe:
-                pipe.write(taken if isinstance(taken, bytes) else json.dumps(taken).encode())
-            exit_code = SAVED if isinstance(taken, bytes) else WARNED
-        finally:
-            os._exit(exit_code)
-    os.close(writing)
-    with os.fdopen(reading, "rb") as answer:
-        content = answer.read()
-    exit_code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        taken = take()
+        return (taken, SAVED) if isinstance(taken, bytes) else (json.dumps(taken).encode(), WARNED)
+
+    content, exit_code = output_of_fork(in_child)
     if exit_code == WARNED:
         return dict(json.loads(content))
     return content if exit_code == SAVED else _failure(f"saving it ended with code {exit_code}")

@@ -22,6 +22,7 @@ from typing import Any
 from .. import opened
 from ..libraries import copy
 from ..protocol import Unusable
+from ..system.descriptors import changed_ns, mode_of
 from .obstacles import Obstacle
 
 BYTECODE = "__pycache__"
@@ -90,7 +91,7 @@ def _changed() -> Iterator[tuple[str, int]]:
         folder = pending.pop()
         known = stamps.get(folder, {})
         for name in {*os.listdir(folder), *known} - {"", BYTECODE}:  # noqa: PTH208
-            path = f"{folder}/{name}"
+            path = f"{folder}{os.sep}{name}"
             was = known.get(name)
             now = _stamp(path)
             if stat.S_ISDIR(now[0]):
@@ -105,7 +106,7 @@ def _stamp(path: str) -> list[int]:
         found = os.lstat(path)
     except (FileNotFoundError, NotADirectoryError):
         return [0]
-    return [found.st_mode, found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns]
+    return [mode_of(found), found.st_ino, found.st_size, found.st_mtime_ns, changed_ns(found)]
 
 
 def _mode(path: str) -> int:

@@ -1,5 +1,6 @@
 """Start the probe: `python __main__.py ORDER.json`."""
 
+import os
 import sys
 
 PACKAGE = "quorumlab_worker"
@@ -8,5 +9,5 @@ if __name__ == "__main__":
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]  # our modules must not hide the user's
     sys.modules[PACKAGE] = type(sys)(PACKAGE)
-    sys.modules[PACKAGE].__path__ = [__file__.rsplit("/", 2)[0]]
+    sys.modules[PACKAGE].__path__ = [__file__.rsplit(os.sep, 2)[0]]
     __import__(f"{PACKAGE}.probe.runs").probe.runs.main(sys.argv[1])

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import resource
-import sys
 import time
 from array import array
 from contextlib import suppress
@@ -12,10 +10,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ..protocol import Values
+from ..system.processes import peak_rss_mb, seconds_of_children
 
 MIN_STEPS = 8
 """Fewer steps cannot show that they get slower."""
-MAXRSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
 class Instrument:
@@ -48,9 +46,8 @@ class Moment(NamedTuple):
     @classmethod
     def now(cls) -> Moment:
         """Read the clocks."""
-        children = resource.getrusage(resource.RUSAGE_CHILDREN)
         own = time.thread_time()
-        others = time.process_time() - own + children.ru_utime + children.ru_stime
+        others = time.process_time() - own + seconds_of_children()
         return cls(time.perf_counter(), _waited_seconds(), own, others)
 
     def until(self, later: Moment) -> Values:
@@ -135,13 +132,9 @@ def _waited_seconds() -> float:
 
 def peak_mb() -> float:
     """Return the most resident memory so far of this process, or of its largest child, in MiB."""
-    own, of_ended = (
-        resource.getrusage(who).ru_maxrss / MAXRSS_PER_MIB
-        for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)
-    )
     living = map(_peak_mb_on_linux, _children())
-    # In `own`, Linux includes the parent's memory before exec().
-    return max(_peak_mb_on_linux("self") or own, of_ended, *living)
+    # In `peak_rss_mb`, Linux includes the parent's memory before exec().
+    return max(_peak_mb_on_linux("self") or peak_rss_mb(), peak_rss_mb(of_children=True), *living)
 
 
 def _peak_mb_on_linux(process: str) -> float:

@@ -102,4 +102,4 @@ def _home(order: Values) -> str | None:
     module = sys.modules.get(order["module"])
     if (file := getattr(module, "__file__", None)) is None:
         return None
-    return f"{Path(file).parent}/" if getattr(module, "__package__", "") else str(file)
+    return f"{Path(file).parent}{os.sep}" if getattr(module, "__package__", "") else str(file)

@@ -32,6 +32,7 @@ from typing import Any, Optional
 from .. import opened
 from ..ending import flush_files
 from ..protocol import Unusable, Values, doubt
+from ..system.descriptors import read_at
 from .kept_tables import Table, keep, tables_in
 from .parquet import PARQUET_SUFFIXES, parquet_columns, parquet_table
 from .report import MAX_NESTED, Report
@@ -79,7 +80,7 @@ def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns
     """Return the values in an open file of printed text, from a position on."""
     size = os.fstat(descriptor).st_size
     first = max(start if start <= size else 0, size - MAX_BYTES)
-    text = os.pread(descriptor, size - first, first).decode(errors="replace")
+    text = read_at(descriptor, size - first, first).decode(errors="replace")
     if first != start:
         report.warn(OUTPUT_CUT)
         text = text.partition("\n")[2]

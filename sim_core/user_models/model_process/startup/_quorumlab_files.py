@@ -31,6 +31,7 @@ This runs before a user's script, so it imports no module that the script's fold
 
 from __future__ import annotations
 
+import genericpath
 import os
 import sys
 
@@ -55,16 +56,22 @@ APPEND = "a"
 MISS = "m"
 LIST = "l"
 
+_PREFIX = os.path.dirname(os.path.dirname(os.__file__))
 FOREIGN = (
     "<",
     os.path.dirname(os.__file__),
     # The zipped standard library is in `sys.path`, so `importlib.metadata` tries to open it.
-    "{}/python{}{}.zip".format(os.path.dirname(os.path.dirname(os.__file__)), *sys.version_info),
+    os.path.join(_PREFIX, "python{}{}.zip".format(*sys.version_info)),
+    os.path.join(_PREFIX, "DLLs", ""),  # the compiled part of the standard library on Windows
     os.path.dirname(os.path.dirname(__file__)),
-    *(os.path.expanduser(f"~/{name}/matplotlib") for name in (".cache", ".config")),
+    *(
+        os.path.normpath(os.path.expanduser(f"~/{name}matplotlib"))
+        for name in (".cache/", ".config/", ".")
+    ),
+    "\\\\.\\",  # a device of Windows
 )
 """Beginnings of paths that are not the user's: code without a file, Python, quorumlab, and caches."""
-PATH_MODULES = ("os", "genericpath", "glob", "pathlib")
+PATH_MODULES = ("os", "ntpath", "genericpath", "glob", "pathlib")
 STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn")
 CALLS_COMPILED_CODE = ("ctypes.dlopen", "ctypes.dlsym", "sqlite3.connect")
 """Events after which C code can open files without Python. They make a run unobserved."""
@@ -89,7 +96,7 @@ class Watch:
     @property
     def top(self) -> str:
         """The folder of the private copy, in which the journal lies. It is empty without a copy."""
-        return self.journal.rpartition("/__pycache__/")[0]
+        return self.journal.rpartition(use.BYTECODE)[0]
 
     def may_be_of_project(self, path: str) -> bool:
         """Return whether a path is in the private copy, or at least in no library."""
@@ -108,6 +115,10 @@ class Watch:
                 functions = getattr(os, f"supports_{group}")
                 if original in functions:
                     functions.add(watched)
+        for name in ("exists", "lexists", "isfile", "isdir"):
+            # On Windows, these may be compiled, and would then not call `os.stat`.
+            if not hasattr(getattr(os.path, name), "__code__"):
+                setattr(os.path, name, getattr(genericpath, name))
 
     def note(self, kind: str, path: str, stamp: list[int] | None = None) -> None:
         """Write a note, unless it is known. The stamp of an existing file is its size and time."""
@@ -209,7 +220,7 @@ class Watch:
     def _note_at(self, path: str, flags: int) -> None:
         if path == self.journal or not _is_own(path):
             return
-        if "/__pycache__/" in path:
+        if use.BYTECODE in path:
             path = links.lasting_path(use.source_of(path), self.top)
             flags = os.O_RDONLY
         try:
@@ -219,7 +230,7 @@ class Watch:
         if found and found.st_mode & TYPE_BITS != REGULAR_FILE:
             return
         stamp = [found.st_size, found.st_mtime_ns] if found else None
-        access = flags & os.O_ACCMODE
+        access = flags & (os.O_WRONLY | os.O_RDWR)
         is_new = flags & os.O_CREAT and not found
         if access != os.O_WRONLY and not is_new and not flags & os.O_TRUNC:
             self.note(READ if found else MISS, path, stamp)

@@ -22,9 +22,12 @@ This runs before a user's script, so it imports no module that the script's fold
 from __future__ import annotations
 
 import os
-from posix import readlink, stat  # the watch replaces those of `os`
 
-USERS_LINKS = "/__pycache__/links"
+SEP = os.sep
+_system = __import__(os.name)  # the watch replaces the functions of `os`
+readlink = _system.readlink
+stat = _system.stat
+USERS_LINKS = f"{SEP}__pycache__{SEP}links"
 """The file in the copy that has the links of the user's, each as its path and its target between null bytes."""
 MAX_LINKS = 40
 """Most links that Linux follows in one path. More form a circle."""
@@ -37,13 +40,13 @@ def lasting_path(path: str, top: str, n_followed: int = 0) -> str:
     if not top or n_followed > MAX_LINKS or (found := _first_link(path, top)) is None:
         return os.path.abspath(path)
     link, target, rest = found
-    if top + target == link:
+    if top + os.path.splitdrive(target)[1] == link:
         return os.path.abspath(path)
     followed = os.path.join(os.path.dirname(link), target, rest)
     lasting = lasting_path(followed, top, n_followed + 1)
     has_further_link = lasting != os.path.normpath(followed)
     # `data/..` is the folder above the link's target, which no name with the link can tell.
-    leads_above = os.path.normpath(rest).partition("/")[0] == ".."
+    leads_above = os.path.normpath(rest).partition(SEP)[0] == ".."
     if has_further_link or leads_above or not _is_users(link, target, top):
         return lasting
     return os.path.abspath(path)
@@ -51,35 +54,39 @@ def lasting_path(path: str, top: str, n_followed: int = 0) -> str:
 
 def is_in_copy(folder: str, top: str) -> bool:
     """Return whether a folder is in the copy, and no link leads from there to the user's own."""
-    return "\0" not in folder and os.path.realpath(folder).startswith(f"{top}/")
+    return "\0" not in folder and os.path.realpath(folder).startswith(top + SEP)
 
 
 def target_of(path: str) -> str | None:
     """Return the target of a link, or None for anything else."""
     try:
-        return readlink(path)
+        target: str = readlink(path)
     except (OSError, ValueError):  # if the path is wrong, the model's own call reports it
         return None
+    return (
+        target[4:] if target.startswith("\\\\?\\") else target
+    )  # as Windows writes the target of a junction
 
 
 def _first_link(path: str, top: str) -> tuple[str, str, str] | None:
     """Return the first link in the copy that a path passes, its target, and the rest of the path."""
-    if path.startswith(f"{top}/"):
+    path = path.replace("/", SEP)
+    if path.startswith(top + SEP):
         place = top
         rest = path[len(top) :]
-    elif path.startswith("/"):  # such as each file of a library
+    elif path.startswith(SEP) or os.path.isabs(path):  # noqa: PTH117 - such as each file of a library
         return None
     else:
-        place = os.getcwd().rstrip("/")
+        place = os.getcwd().rstrip(SEP)
         rest = path
     while rest:
-        name, _, rest = rest.partition("/")
+        name, _, rest = rest.partition(SEP)
         if name == "..":
-            place = place.rpartition("/")[0]
+            place = place.rpartition(SEP)[0]
         elif name not in ("", "."):
-            place = f"{place}/{name}"
-            if place.startswith(f"{top}/") and (target := target_of(place)):
-                return place, target, rest.lstrip("/")
+            place = place + SEP + name
+            if place.startswith(top + SEP) and (target := target_of(place)):
+                return place, target, rest.lstrip(SEP)
     return None
 
 

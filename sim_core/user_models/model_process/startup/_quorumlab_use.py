@@ -58,10 +58,20 @@ SEARCH_FOR_MODULES = (
     *("_frozen_importlib_external", "importlib._bootstrap_external"),
     *("importlib.metadata", "importlib_metadata"),
 )
-PASS_CALLS_ON = ("os", "posixpath", "genericpath", "glob", "pathlib", "ctypes", "subprocess")
+PASS_CALLS_ON = (
+    "os",
+    "posixpath",
+    "ntpath",
+    "genericpath",
+    "glob",
+    "pathlib",
+    "ctypes",
+    "subprocess",
+)
 """Modules that act for their caller. The code that matters is further up the stack."""
 MODEL_PROCESS = os.path.dirname(os.path.dirname(__file__))
-STANDARD_FOLDER = os.path.dirname(os.__file__)
+STANDARD_FOLDERS = (os.path.dirname(os.__file__), f"{sys.base_prefix}{os.sep}DLLs{os.sep}")
+BYTECODE = f"{os.sep}__pycache__{os.sep}"
 STANDARD_MODULES = getattr(sys, "stdlib_module_names", ())
 
 
@@ -120,9 +130,9 @@ def source_of(path: str) -> str:
     >>> source_of("/project/__pycache__/model.cpython-311.pyc")
     '/project/model.py'
     """
-    folder, is_cached, name = path.rpartition("/__pycache__/")
+    folder, is_cached, name = path.rpartition(BYTECODE)
     module = name.partition(".")[0]
-    return f"{folder}/{module}.py" if is_cached else path
+    return f"{folder}{os.sep}{module}.py" if is_cached else path
 
 
 def may_open_files(module: str, compiled_file: str | None) -> bool:
@@ -131,8 +141,8 @@ def may_open_files(module: str, compiled_file: str | None) -> bool:
         return True
     if not compiled_file:
         return False
-    if "-packages/" not in compiled_file:
-        return not compiled_file.startswith(STANDARD_FOLDER)
+    if f"-packages{os.sep}" not in compiled_file:
+        return not compiled_file.startswith(STANDARD_FOLDERS)
     is_for_pandas = module in LOADED_BY_PANDAS and "pandas" in sys.modules
     is_python = module.endswith("__mypyc")  # mypyc has compiled it from Python
     return not (is_for_pandas or is_python or f"{module}.".startswith(OPEN_THROUGH_PYTHON))
@@ -155,6 +165,8 @@ def _is_python(arguments: Any) -> bool:
     >>> [_is_python(["/bin/sh", "-c", c]) for c in ("python a.py < b", "python -I a.py", "R a.R")]
     [False, False, False]
     """
+    if isinstance(arguments, str):  # Windows gives one line, which only the program itself splits
+        return False
     words = [os.fsdecode(word) for word in arguments]
     if words[:2] == ["/bin/sh", "-c"] and len(words) == 3:
         first, *rest = words[2].split("${QUORUMLAB_")  # the variables that hold parameters

@@ -8,7 +8,7 @@ import sys
 
 def _show_position(stack):  # type: ignore[no-untyped-def]
     """Answer requests for the stack, and print each line at once, so that a run that hangs has both."""
-    if os.access(stack, os.W_OK):
+    if os.name == "posix" and os.access(stack, os.W_OK):
         descriptor = os.open(stack, os.O_WRONLY | os.O_APPEND)
         __import__("faulthandler").register(__import__("_signal").SIGURG, descriptor)
     if sys.stdout is not None and not sys.stdout.seekable():

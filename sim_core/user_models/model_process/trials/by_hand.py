@@ -5,16 +5,16 @@ from __future__ import annotations
 import json
 import os
 import re
-import select
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..libraries import COPY, copy
+from ..libraries import COPY, copy, mirrored
 from ..messages import Response
 from ..protocol import PACKAGE_FOLDER, Unusable, Values
 from ..startup._quorumlab_files import JOURNAL
+from ..system.descriptors import is_readable
 
 if TYPE_CHECKING:
     from subprocess import Popen
@@ -44,7 +44,7 @@ def run_script(text: str, folder: Path, *, watches_seeds: bool = False) -> Itera
     extras: Values = {}
     with subprocess.Popen(command, stdout=pipe, cwd=folder, env=plain_environment(top)) as process:  # noqa: S603
         for line in _lines_of(process):
-            found = LINE.match(line)
+            found = LINE.match(line.removesuffix(b"\r"))
             if found and found[1]:
                 yield {"step": int(found[1]), "metrics": json.loads(found[3])}
             elif found and found[2] == b"without a seed":
@@ -65,7 +65,7 @@ def _lines_of(process: Popen[bytes]) -> Iterator[bytes]:
     rest = b""
     while True:
         has_ended = process.poll() is not None
-        is_ready = select.select([pipe], [], [], 0 if has_ended else POLL_SECONDS)[0]
+        is_ready = is_readable(pipe, 0 if has_ended else POLL_SECONDS)
         chunk = os.read(pipe, PIPE_BYTES) if is_ready else b""
         *lines, rest = (rest + chunk).split(b"\n")
         yield from lines
@@ -77,9 +77,12 @@ def _lines_of(process: Popen[bytes]) -> Iterator[bytes]:
 def plain_environment(top: str) -> dict[str, str]:
     """Return the environment without this package's hooks. Import paths lead into the copy."""
     given = os.environ.get("PYTHONPATH", "").split(os.pathsep)
-    root = f"{copy()['root']}/"
+    root = copy()["root"] + os.sep
     moved = [each for each in copy().get("moved", ()) if each not in given]
-    paths = [top + each if f"{each}/".startswith(root) else each for each in (*given, *moved)]
+    paths = [
+        mirrored(each, top) if f"{each}{os.sep}".startswith(root) else each
+        for each in (*given, *moved)
+    ]
     found = {name: value for name, value in os.environ.items() if name not in (COPY, JOURNAL)}
     found["PYTHONPATH"] = os.pathsep.join(
         p for p in paths if p and not p.startswith(PACKAGE_FOLDER)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import signal
 from contextlib import suppress
 from typing import Any
 
@@ -10,6 +9,7 @@ from ..calling.stepping import Stepper
 from ..messages import Response
 from ..protocol import Values
 from ..reading.report import Report
+from ..system.processes import alarm
 
 
 class _TooLong(BaseException):
@@ -28,14 +28,11 @@ def run_own_way(stepper: Stepper, way: Values) -> Response:
 
     if way["stop_after"] is not None:
         _stop_after(stepper.model, way["stop_after"])
-    signal.signal(signal.SIGALRM, give_up)
-    signal.setitimer(signal.ITIMER_REAL, way["seconds"])
     try:
-        returned = getattr(stepper.model, way["method"])(**way["arguments"])
+        with alarm(way["seconds"], give_up):
+            returned = getattr(stepper.model, way["method"])(**way["arguments"])
     except _TooLong:
         return {"readings": []}
-    finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
     own = Report().flatten(returned, has_series=True)
     readings = stepper.readings()
     if stepper.reporters and not any(readings):

@@ -23,6 +23,7 @@ import os
 import sys
 import time
 import traceback
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -67,12 +68,17 @@ class _Guard:
     def __init__(self) -> None:
         import tempfile  # only a trial needs it
 
-        caches = (os.path.expanduser(f"~/{name}") for name in (".cache", ".config"))  # noqa: PTH111
-        self._free = {os.path.realpath(each) for each in (copy().get("top", "/"), "/dev", *caches)}
+        self.is_active = False
+        caches = (os.path.expanduser(f"~/{name}") for name in (".cache", ".config", ".matplotlib"))  # noqa: PTH111
+        self._free = {
+            os.path.realpath(each) for each in (copy().get("top", "/"), "/dev", os.devnull, *caches)
+        }
         self._temporary = Path(tempfile.gettempdir()).resolve()
 
     def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if (event == "open" and arguments[2] & os.O_ACCMODE != os.O_RDONLY) or (
+        if not self.is_active:
+            return
+        if (event == "open" and arguments[2] & (os.O_WRONLY | os.O_RDWR)) or (
             event == "os.mkdir" and not os.path.lexists(arguments[0])
         ):
             self._changing(arguments[0])
@@ -99,7 +105,19 @@ class _Guard:
 
 def protect_shared_files() -> None:
     """Let the trial leave no trace outside the private copy, as far as Python can tell."""
-    sys.addaudithook(_Guard().audit)
+    _guard().is_active = True
+
+
+def end_protection() -> None:
+    """Let later runs of this process change any file. Python cannot remove an audit hook."""
+    _guard().is_active = False
+
+
+@cache
+def _guard() -> _Guard:
+    guard = _Guard()
+    sys.addaudithook(guard.audit)
+    return guard
 
 
 def _is_called_by_the_model() -> bool:

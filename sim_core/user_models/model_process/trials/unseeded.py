@@ -33,7 +33,9 @@ def main(script: str, top: str) -> None:
     def note(name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> None:
         caller = sys._getframe(2)  # noqa: SLF001
         file = str(start / caller.f_code.co_filename)
-        is_own = file.startswith(f"{top}/") and file.endswith(".py") and "site-packages" not in file
+        is_own = (
+            file.startswith(top + os.sep) and file.endswith(".py") and "site-packages" not in file
+        )
         place = (file, caller.f_lineno)
         is_unseeded = all(each is None for each in (*arguments, *keywords.values()))
         if is_own and file != script and is_unseeded and place not in told:

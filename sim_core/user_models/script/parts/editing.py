@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
 import os
 import shutil
 import sys
@@ -17,11 +18,16 @@ def work_in_a_copy(project: str) -> str:
     atexit.register(shutil.rmtree, top, ignore_errors=True)
     print("working in a temporary copy, which is removed at the end", file=sys.stderr)
 
+    def moved(path: str) -> str:
+        return top + os.path.splitdrive(path)[1]
+
     def mirror(folder: str) -> None:
-        os.makedirs(top + folder, exist_ok=True)
+        os.makedirs(moved(folder), exist_ok=True)
         for entry in os.scandir(folder) if os.access(folder, os.R_OK) else ():
-            is_inside = (entry.path + "/").startswith(project + "/")
-            is_above = any((each + "/").startswith(entry.path + "/") for each in (project, start))
+            is_inside = (entry.path + os.sep).startswith(project + os.sep)
+            is_above = any(
+                (each + os.sep).startswith(entry.path + os.sep) for each in (project, start)
+            )
             marks = (
                 os.path.join(entry.path, name)
                 for name in ("pyvenv.cfg", "conda-meta", "ledger.db", "HEAD")
@@ -30,21 +36,24 @@ def work_in_a_copy(project: str) -> str:
                 continue
             if entry.is_symlink() and is_inside:
                 target = os.readlink(entry.path)
-                if target.startswith(project + "/"):
-                    target = top + target
-                os.symlink(target, top + entry.path)
+                if target.startswith(project + os.sep):
+                    target = moved(target)
+                os.symlink(target, moved(entry.path))
             elif is_above or (is_inside and entry.is_dir() and not any(map(os.path.exists, marks))):
                 mirror(entry.path)
-                os.chmod(top + entry.path, entry.stat().st_mode if is_inside else 0o700)
+                os.chmod(moved(entry.path), entry.stat().st_mode if is_inside else 0o700)
             elif is_inside and entry.is_file() and entry.stat().st_size < 2**29:
-                shutil.copy2(entry.path, top + entry.path)
-            else:
-                os.symlink(entry.path, top + entry.path)
+                shutil.copy2(entry.path, moved(entry.path))
+            elif os.name != "nt":
+                os.symlink(entry.path, moved(entry.path))
+            elif entry.is_dir():  # Windows lets every user link a folder, but not a file
+                with contextlib.suppress(OSError):
+                    __import__("_winapi").CreateJunction(entry.path, moved(entry.path))
 
-    mirror("/")
-    os.chdir(top + start)
+    mirror(os.path.splitdrive(project)[0] + os.sep)
+    os.chdir(moved(start))
     sys.path[:] = [
-        top + each if each == project or os.path.dirname(each) == project else each
+        moved(each) if each == project or os.path.dirname(each) == project else each
         for each in sys.path
     ]
     return top
@@ -52,7 +61,7 @@ def work_in_a_copy(project: str) -> str:
 
 def edit(top: str, path: str, line: int, old: str, new: str) -> None:
     """Replace some lines of a file in the copy."""
-    if not os.path.realpath(path).startswith(top + "/"):
+    if not os.path.realpath(path).startswith(top + os.sep):
         sys.exit(f"{path} leads out of the copy, so it is not edited")
     with open(path, "rb") as file:
         lines = file.read().splitlines(keepends=True)

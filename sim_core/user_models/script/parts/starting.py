@@ -37,6 +37,8 @@ def restart_with(fixed: dict[str, str], **defaults: str) -> None:
     is_set = all(os.environ.get(name) == value for name, value in fixed.items())
     os.environ.update({**defaults, **os.environ, **fixed})
     if not is_set and os.path.isfile(sys.argv[0]):
+        if os.name == "nt":  # there, `execv` returns to the shell at once
+            sys.exit(subprocess.call([sys.executable, sys.argv[0]]))
         os.execv(sys.executable, [sys.executable, sys.argv[0]])
 
 
@@ -108,6 +110,9 @@ def run_hydra(app: Any, overrides: list[str]) -> Any:
 
 def use_this_python() -> None:
     """Let `python` in a command be the interpreter that runs this script."""
+    if os.name == "nt":
+        os.environ["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), *os.get_exec_path()])
+        return
     folder = tempfile.mkdtemp()
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     for name in ("python", "python3"):
@@ -131,8 +136,9 @@ def shell(command: str, **variables: str) -> str:
 
 def answers(command: str, request: dict[str, Any]) -> Iterator[dict[str, Any]]:
     """Send a program its request, and yield its answers up to the last."""
+    words = command if os.name == "nt" else shlex.split(command)
     process: Any = subprocess.Popen(
-        shlex.split(command), stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        words, shell=os.name == "nt", stdin=subprocess.PIPE, stdout=subprocess.PIPE
     )
     atexit.register(process.kill)
     with contextlib.suppress(BrokenPipeError):  # it answers without reading

@@ -8,7 +8,7 @@ import pytest
 
 import quorumlab
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.system.machine.forked import can_fork
+from quorumlab.sim_core.system.machine.operating_system import can_fork
 from quorumlab.sim_core.user_models import frozen
 
 pytestmark = [

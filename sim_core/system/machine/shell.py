@@ -1,0 +1,53 @@
+"""Write commands that the user can paste: into PowerShell on Windows, and into a POSIX shell elsewhere.
+
+Scripts for SLURM and Ray are always for a POSIX shell, and use `shlex` itself.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+import sys
+from collections.abc import Iterable
+
+PLAIN_IN_POWERSHELL = re.compile(r"(?!-[^-].*[.:])[\w+=:./\\%-]+")
+"""PowerShell would split a word such as `-o.txt`, and reads commas and brackets as its own."""
+QUOTES = re.compile("['\u2018-\u201b]")
+"""PowerShell also takes typographic quotes for the end of a string."""
+
+
+def quote(word: str) -> str:
+    """Return a word as the user's shell needs it."""
+    return for_powershell(word) if sys.platform == "win32" else shlex.quote(word)
+
+
+def join(words: Iterable[str]) -> str:
+    """Return a command, or a part of one, for the user's shell."""
+    return " ".join(map(quote, words))
+
+
+def call(program: str, *arguments: str) -> str:
+    """Return a command whose program may be a path. PowerShell needs `&` before a quoted one."""
+    needs_operator = sys.platform == "win32" and quote(program) != program
+    return ("& " if needs_operator else "") + join([program, *arguments])
+
+
+def split(text: str) -> list[str]:
+    """Return the words of a command. On Windows, a backslash is part of a path, and no escape."""
+    words = shlex.shlex(text, posix=True)
+    words.whitespace_split = True
+    words.commenters = ""
+    if sys.platform == "win32":
+        words.escape = ""
+    return list(words)
+
+
+def for_powershell(word: str) -> str:
+    r"""Return a word that PowerShell passes on unchanged.
+
+    >>> print(*map(for_powershell, [r"C:\models\sir.py", "load=0.5,0.9", "Ann's $model"]))
+    C:\models\sir.py 'load=0.5,0.9' 'Ann''s $model'
+    """
+    if PLAIN_IN_POWERSHELL.fullmatch(word):
+        return word
+    return "'" + QUOTES.sub(r"\g<0>\g<0>", word) + "'"
