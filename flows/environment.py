@@ -8,6 +8,7 @@ ends.
 
 from __future__ import annotations
 
+import codecs
 import errno
 import gc
 import io
@@ -64,6 +65,20 @@ Waiting would delay the exit by minutes.
 """
 
 
+PLAINLY = "quorumlab-plainly"
+"""The handler for characters that an encoding lacks, as that of a file on Windows does."""
+
+
+def _plainly(error: UnicodeError) -> tuple[str, int]:
+    """Return `#` for each block of a bar, and `?` for other characters."""
+    assert isinstance(error, UnicodeEncodeError)
+    lacking = error.object[error.start : error.end]
+    return "".join("#" if each == "\N{FULL BLOCK}" else "?" for each in lacking), error.end
+
+
+codecs.register_error(PLAINLY, _plainly)
+
+
 class Output(io.FileIO):
     """A standard output or error stream that never raises.
 
@@ -97,10 +112,10 @@ class CallersOutput:
         self._stream = getattr(sys.stdout, "rich_proxied_file", sys.stdout) or io.StringIO()
 
     def write(self, text: str) -> int:
-        """Write the text at once, with `?` for what the encoding lacks. If that fails, discard it."""
+        """Write the text at once, in the stream's encoding. If that fails, discard it."""
         try:
             encoding = getattr(self._stream, "encoding", None) or "utf-8"
-            self._stream.write(text.encode(encoding, "replace").decode(encoding))
+            self._stream.write(text.encode(encoding, PLAINLY).decode(encoding))
             self._stream.flush()
         except OSError as error:
             _discard_if_gone(self._stream, error)
@@ -129,7 +144,7 @@ def _open_output(descriptor: int) -> io.TextIOWrapper:
     return io.TextIOWrapper(
         io.BufferedWriter(Output(descriptor, "w", closefd=False)),
         encoding=getattr(sys.__stdout__, "encoding", "utf-8"),
-        errors="replace",
+        errors=PLAINLY,
         line_buffering=True,
     )
 
@@ -144,7 +159,7 @@ def prepare_process() -> None:
             os.set_inheritable(os.open(os.devnull, os.O_RDWR), True)
     sys.stdin = sys.stdin or os.fdopen(0)
     if not IS_UNIX and isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors="replace")  # a Windows console would misread plain bytes
+        sys.stdout.reconfigure(errors=PLAINLY)  # a Windows console would misread plain bytes
     elif sys.stdout is sys.__stdout__:  # keep a stream that a Python caller has installed
         sys.stdout, sys.stderr = (_open_output(descriptor) for descriptor in (1, 2))
     try:

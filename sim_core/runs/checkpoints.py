@@ -67,7 +67,7 @@ from quorumlab.sim_core.runs.large_states import (
     read_parts,
 )
 from quorumlab.sim_core.system.machine.fault_points import fault_point
-from quorumlab.sim_core.system.machine.files import sync_folder
+from quorumlab.sim_core.system.machine.files import replace, sync_folder
 from quorumlab.sim_core.text.messages import shortened, shown
 
 SCHEMA = 5
@@ -280,7 +280,7 @@ class CheckpointFolder:
                 file.flush()
                 os.fsync(file.fileno())
             fault_point("checkpoint.rename")
-            temporary.rename(path)
+            replace(temporary, path)
             self._fsync_directory()
         except OSError as error:
             with suppress(OSError):

@@ -177,7 +177,7 @@ class RunFiles:
                     write_whole(folder / name, content)
             for name in segment.large_files:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
-                (arriving / content_hash(name)).rename(folder / name)
+                (arriving / content_hash(name)).replace(folder / name)
             for output in segment.outputs.entries if segment.outputs else ():
                 if output.stored_name in segment.files or output.stored_name in segment.large_files:
                     (folder / output.stored_name).chmod(output.mode & 0o777 | 0o600)

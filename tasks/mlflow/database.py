@@ -64,7 +64,7 @@ def _create(path: Path) -> None:
         MlflowClient(tracking_uri=sqlite_url(new))
         _mark_as_up_to_date(new)
         keep_as_template(new, "mlflow", ["runs"])
-    new.rename(path)
+    new.replace(path)
 
 
 def _revision(database: sqlite3.Connection) -> str:

@@ -32,6 +32,7 @@ if sys.platform == "win32":
     FAIL_IMMEDIATELY = 1
     EXCLUSIVE = 2
     LOCK_VIOLATION = 33
+    NOT_LOCKED = 158
     FAR_BYTE = 2**30
     """The upper half of the locked byte's position."""
 
@@ -65,7 +66,7 @@ if sys.platform == "win32":
         try:
             _change(windows_api.KERNEL.UnlockFileEx, file)
         except OSError as error:
-            if error.winerror != windows_api.NOT_LOCKED:
+            if error.winerror not in (NOT_LOCKED, LOCK_VIOLATION):
                 raise
 
     def open_to_lock(folder: Path, *, follows_link: bool = True) -> int:

@@ -19,10 +19,12 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from .libraries import copy, is_well_known
+from .protocol import PACKAGE_FOLDER
 
 LOOKED_THROUGH = ("mesa", "simpy")
-"""These well-known libraries are small, and models build on their classes."""
-PLAIN = frozenset((int, float, str, bytes, bool, type(None), itertools.count))
+"""These well-known libraries are small, and models build on their classes. Their own caches and counters
+of events change in each run and affect no result, so only what is replaced in them counts."""
+PLAIN = frozenset((int, float, str, bytes, bool, type(None)))
 CONTAINERS = (dict, list, set, deque)
 MAX_ITEMS = 100
 """Of a larger container, only the length counts."""
@@ -66,7 +68,8 @@ class LibraryChanges:
         variables = getattr(sys.modules.get(name), "__dict__", {})
         if name in self._shallow:
             return {key: id(value) for key, value in list(variables.items()) if callable(value)}
-        return dict(_places(variables, name))
+        mark_of = _identity_of if name.partition(".")[0] in LOOKED_THROUGH else _mark_of
+        return {place: mark_of(value) for place, value in _places(variables, name)}
 
 
 def _places(variables: dict[str, Any], module: str) -> Iterator[tuple[str, object]]:
@@ -74,22 +77,36 @@ def _places(variables: dict[str, Any], module: str) -> Iterator[tuple[str, objec
         kind = type(value)
         if key.startswith("__") or issubclass(kind, ModuleType):
             continue
-        yield key, _mark_of(value)
-        is_class = issubclass(kind, type)
-        if is_class:
-            is_ours = value.__module__ == module
+        yield key, value
+        if issubclass(kind, type):
+            has_parts = getattr(value, "__module__", None) == module
         else:
-            is_ours = kind is not FunctionType and kind.__dictoffset__ != 0
-        if is_ours:
-            for name, part in list(object.__getattribute__(value, "__dict__").items()):
+            has_parts = kind is not FunctionType
+        if has_parts:
+            for name, part in _attributes_of(value):
                 if name != "__slotnames__":  # copying an object adds it to the class
-                    yield f"{key}.{name}", _mark_of(part)
+                    yield f"{key}.{name}", part
+
+
+def _attributes_of(value: Any) -> list[tuple[str, Any]]:
+    """Return an object's attributes without running its code, which could do anything in a proxy."""
+    try:
+        return list(object.__getattribute__(value, "__dict__").items())
+    except AttributeError:
+        return []
+
+
+def _identity_of(value: Any) -> object:
+    """Return something that differs if a value was replaced, except by a function of this package."""
+    while type(value) is FunctionType and value.__code__.co_filename.startswith(PACKAGE_FOLDER):
+        value = getattr(value, "__wrapped__", None)
+    return repr(value) if type(value) in PLAIN else id(value)
 
 
 def _mark_of(value: Any) -> object:
     """Return something that differs if a value was replaced, or has other items."""
     kind = type(value)
-    if kind in PLAIN:
+    if kind in PLAIN or kind is itertools.count:
         return repr(value)
     if issubclass(kind, CONTAINERS):
         if len(value) > MAX_ITEMS:

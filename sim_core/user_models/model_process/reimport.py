@@ -84,9 +84,8 @@ class Reimport:
         for name in own:
             forget(name)
         gc.collect()
-        if new - own:
-            self._libraries |= new - own
-            freeze_objects()  # or each collection would look through these libraries
+        self._libraries |= new - own
+        freeze_objects()  # or each collection would look through the libraries and their caches
         return files_being_written() <= self._files
 
     def library_changes(self) -> list[str]:

@@ -1,4 +1,4 @@
-"""macOS and Windows, imitated by removing what they lack.
+"""macOS, imitated by removing what it lacks, and output that is not UTF-8. `tests/windows` has the rest.
 
 This file also runs on the real systems, so it imports nothing from the other tests.
 """
@@ -49,24 +49,6 @@ remove("resource", "prlimit RUSAGE_THREAD")
 remove("fcntl", "F_SETPIPE_SZ F_GETPIPE_SZ")
 resource.setrlimit(resource.RLIMIT_NOFILE, (256, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
 """
-WINDOWS = f"""
-import asyncio, os, platform, subprocess, sysconfig  # they choose their code by the name of the system
-platform.uname(), sysconfig.get_config_vars()
-os.environ["NUMPY_MADVISE_HUGEPAGE"] = "0"  # or NumPy asks Linux for its version
-{WITHOUT_LINUX}
-remove("os", "fork getuid geteuid getpgid getpgrp getsid setsid killpg nice uname pread wait4 chown")
-remove("os", "getpriority setpriority register_at_fork")
-remove("select", "poll")
-remove("signal", "SIGHUP SIGUSR1 SIGUSR2 SIGKILL SIGSTOP SIGCONT SIGCHLD SIGPIPE SIGALRM")
-sys.modules.update(dict.fromkeys(["fcntl", "resource", "pwd", "grp", "termios"]))
-
-def rename(source, target):
-    if os.path.exists(target):
-        raise FileExistsError(17, "Cannot create a file when that file already exists")
-    os.replace(source, target)
-
-os.rename = rename
-"""
 QUORUMLAB = ("-m", "quorumlab.flows.cli.main")
 ALONE = ("orchestrator=none", "tracking=off", "output.plots=false")
 Python = Callable[..., subprocess.CompletedProcess[str]]
@@ -106,9 +88,7 @@ def macos(tmp_path: Path) -> Python:
 @pytest.fixture
 def windows(tmp_path: Path) -> Python:
     """As on Windows, redirected output is not UTF-8."""
-    if sys.platform == "darwin":
-        pytest.skip("needs Linux or Windows")
-    return python_with(options_after(WINDOWS, tmp_path, PYTHONIOENCODING="cp1252"))
+    return python_with(options_after("", tmp_path, PYTHONIOENCODING="cp1252"))
 
 
 def runs_of(project: Path) -> list[dict]:
@@ -178,62 +158,13 @@ def sweep_of(driver, tmp_path):
     return sweep
 
 
-def test_macos_forks_the_runs_of_a_mesa_sweep(sweep_of, tmp_path):
+def test_macos_imports_a_mesa_model_again_for_each_run(sweep_of, tmp_path):
     (tmp_path / "project/model.py").write_text(WALKERS)
     keys = "parameters.size=1,2", "experiment.seeds=[5,6]", "simulation.steps=8"
     runs = sweep_of("program=model.py:Walkers", *keys)
     walks = [sum(map(random.Random(seed).randrange, [100] * 8)) for seed in (5, 6)]
-    expected = [(size * walk, 1, "fork") for size in (1, 2) for walk in walks]
+    expected = [(size * walk, 1, "new") for size in (1, 2) for walk in walks]
     assert [(run["place"], run["made"], run["start"]) for run in runs] == expected
-
-
-@pytest.mark.parametrize(
-    ("in_a_fork", "starts"),
-    [
-        ("seed == 2 and os.abort()", ["fork", "new"]),
-        ("seed == 2 and os.kill(os.getpid(), 9)", ["fork", "new"]),
-        ("seed == 2 and os.kill(os.getpid(), 15)", ["fork", "new"]),
-        ("seed += 1", ["new"] * 2),
-        ("time.sleep(600)", ["new"] * 2),
-    ],
-)
-def test_macos_goes_on_with_interpreters_where_a_fork_fails(sweep_of, tmp_path, in_a_fork, starts):
-    (tmp_path / "project/model.py").write_text(
-        "import os, time\nIMPORTER = os.getpid()\n"
-        "def f(seed=0):\n"
-        "    print('new' if os.getpid() == IMPORTER else 'fork')\n"
-        f"    if os.getpid() != IMPORTER: {in_a_fork}\n"
-        "    return {'y': seed}\n"
-    )
-    runs = sweep_of("program=model.py:f", "experiment.seeds=[1,2,3]")
-    assert [run["y"] for run in runs] == [1, 2, 3]
-    assert [run["start"] for run in runs][:2] == starts
-
-
-@pytest.mark.parametrize(
-    ("end", "starts", "error"),
-    [
-        ("os.kill(os.getpid(), 9)", ["fork", "new"], "because memory ran out"),
-        ("os._exit(7)", ["fork"], "exit code 7"),
-        ("raise ValueError('no SIGABRT')", ["fork"], "no SIGABRT"),
-    ],
-)
-def test_macos_tries_an_interpreter_once_and_only_after_a_signal(
-    sweep_of, tmp_path, end, starts, error
-):
-    (tmp_path / "project/model.py").write_text(
-        "import os\nIMPORTER = os.getpid()\n"
-        "def f(seed=0):\n"
-        "    print('start', flush=True)\n"
-        "    if seed == 2:\n"
-        f"        with open({str(tmp_path / 'starts')!r}, 'a') as file:\n"
-        "            print('new' if os.getpid() == IMPORTER else 'fork', file=file)\n"
-        f"        {end}\n"
-        "    return {'y': seed}\n"
-    )
-    _, failed = sweep_of("program=model.py:f", "experiment.seeds=[1,2]")
-    assert error in failed["error"]
-    assert (tmp_path / "starts").read_text().split() == starts
 
 
 def test_macos_runs_a_model_whose_import_locks_a_file(sweep_of, tmp_path):
@@ -268,7 +199,6 @@ def test_windows_compares_a_file_and_replaces_its_reports(windows: Python, tmp_p
     project = tmp_path / "project"
     rows = ["kind,β", "a,1", "a,2", "a,1", "b,8", "b,9", "b,8"]
     (project / "results.csv").write_bytes("\r\n".join(rows).encode())
-    (project / "workspace" / "versions").mkdir(parents=True)  # from WSL
     reports = [project / f"report.{kind}" for kind in ("json", "csv", "html")]
     for report in reports:
         report.write_text("old")
@@ -278,16 +208,6 @@ def test_windows_compares_a_file_and_replaces_its_reports(windows: Python, tmp_p
     (found,) = json.loads(reports[0].read_bytes())["comparisons"]
     assert (found["metric"], found["verdict"]) == ("β", "higher")
     assert all("β" in report.read_text("utf-8") for report in reports[1:])
-
-
-@pytest.mark.nightly
-@pytest.mark.parametrize("argv", ["run", "up", "compare experiment", "compare mlflow:mine"])
-def test_windows_points_other_commands_to_wsl(windows: Python, argv: str, tmp_path: Path) -> None:
-    done = windows(*QUORUMLAB, *argv.split())
-    (line,) = done.stderr.splitlines()
-    assert done.returncode == 2
-    assert "wsl --install" in line
-    assert not list((tmp_path / "project").iterdir())
 
 
 def test_report_of_a_table_needs_no_extra(windows, tmp_path):
@@ -300,5 +220,8 @@ def test_report_of_a_table_needs_no_extra(windows, tmp_path):
     assert "y rises with a (1 to 21)" in (tmp_path / "project/page.html").read_text("utf-8")
 
 
-def test_windows_points_the_python_interface_to_wsl(windows: Python) -> None:
-    assert "wsl --install" in windows("-c", "from quorumlab import run").stderr
+def test_script_survives_an_encoding_without_bars(windows, tmp_path):
+    (tmp_path / "project/m.py").write_text("def f(a=1, seed=0): return {'\\u03b2': a}")
+    keys = ["model=external", "program=m.py:f", "parameters.a=1,2,3", "executor=inline", *ALONE]
+    done = windows("-c", f"import quorumlab; quorumlab.run(*{keys}, 'validation=off')")
+    assert (done.returncode, "########" in done.stdout) == (0, True), done.stderr

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from tests.support.commands.library_caches import install_caches
 from tests.support.model_oracle.stories import PARTS, try_model
+from tests.support.model_oracle.through_quorumlab import ISOLATION
 
 MODELS_PER_POOL = 250
 """A command never frees its garbage, because it expects its process to end."""
@@ -34,7 +35,10 @@ def main():
     parser.add_argument("--processes", type=int, default=2)
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep failing cases there")
     parser.add_argument("--only", choices=PARTS, help="leave out the other parts")
+    parser.add_argument("--isolation", choices=("fork", "reimport", "process"))
     options = parser.parse_args()
+    if options.isolation:
+        os.environ[ISOLATION] = options.isolation
     seeds = range(options.first_seed, options.first_seed + options.count)
     broken, reached, n_failed, seconds = defaultdict(list), Counter(), 0, 0.0
     with tempfile.TemporaryDirectory(prefix="oracle-") as scratch:

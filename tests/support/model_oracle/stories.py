@@ -11,7 +11,15 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.support.commands.inline import own_environment
-from tests.support.model_oracle import guarded, interventions, judging, nested_seeds, trees, views
+from tests.support.model_oracle import (
+    guarded,
+    interventions,
+    judging,
+    leftovers,
+    nested_seeds,
+    trees,
+    views,
+)
 from tests.support.model_oracle.by_hand import run_by_hand, run_script
 from tests.support.model_oracle.cases import compose
 from tests.support.model_oracle.collecting import ONE_IN, collecting_differences
@@ -21,7 +29,7 @@ from tests.support.model_oracle.projects import build
 from tests.support.model_oracle.sources import sources
 from tests.support.model_oracle.through_quorumlab import Commands
 
-PARTS = ("stories", "interventions", "seeds", "views")
+PARTS = ("stories", "interventions", "seeds", "views", "leftovers")
 """Without the stories, the others are drawn for every seed."""
 MAX_SHOWN = 2
 """Differences that are shown for each rule."""
@@ -58,7 +66,8 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
                 differences += collecting_differences(seed, folder / "collecting" / "project")
             if "stories" in parts and seed % guarded.ONE_IN == 1:
                 differences += guarded.differences(seed, folder / "guarded" / "project")
-            for part, drawn, remainder in (("seeds", nested_seeds, 3), ("views", views, 4)):
+            others = ("seeds", nested_seeds, 3), ("views", views, 4), ("leftovers", leftovers, 0)
+            for part, drawn, remainder in others:
                 if part in parts and (seed % drawn.ONE_IN == remainder or "stories" not in parts):
                     differences += drawn.differences(seed, folder / part / "project")
         except Exception:  # noqa: BLE001 - the other seeds are still to be tried

@@ -23,6 +23,7 @@ from tests.support.faults.fault_points import VARIABLE
 from tests.support.model_oracle.sources import SAW, model_argument
 
 NAME = "oracle"
+ISOLATION = "ORACLE_ISOLATION"
 SEARCHED = (Path(__file__).parents[1] / "faults/startup", Path(quorumlab.__file__).parents[1])
 PLUGINS_OF = cache(entry_points)
 """Each command would work these out again."""
@@ -47,6 +48,7 @@ class Commands:
             "experiment.seed": case.experiment_seed,
             "experiment.replicates": replicates or case.replicates,
             "check_seed": str(case.checks_seed).lower(),
+            "isolation": os.environ.get(ISOLATION),
             "executor": case.executor,
             "executor.num_cpus": 2 if case.executor == "processes" else None,
             "simulation.steps": case.horizon if case.has_steps else None,

@@ -1,6 +1,7 @@
 """A job has only a part of its machine, and shares its disks with other machines."""
 
 import os
+import socket
 import sys
 from collections import namedtuple
 from types import SimpleNamespace
@@ -60,12 +61,12 @@ def test_processors_of_other_jobs_are_not_counted(monkeypatch):
 
 def test_copies_of_another_machine_are_left_alone(tmp_path, monkeypatch):
     monkeypatch.setattr(copies, "private_folder", lambda: tmp_path)
-    monkeypatch.setattr(os, "uname", lambda: SimpleNamespace(nodename="node1"))
+    monkeypatch.setattr(socket, "gethostname", lambda: "node1")
     folder, release = copies.new_folder(test_copies_of_another_machine_are_left_alone)
     release()
     folder.mkdir()  # as a live copy looks from elsewhere: without a lock
     assert copies.abandoned() == [folder]
-    monkeypatch.setattr(os, "uname", lambda: SimpleNamespace(nodename="node2"))
+    monkeypatch.setattr(socket, "gethostname", lambda: "node2")
     assert copies.abandoned() == []
 
 
