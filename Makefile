@@ -19,8 +19,9 @@ WORKERS   ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/nightly tests/integration
 COMMIT    ?= $(shell git rev-parse HEAD 2>/dev/null)
 PART      ?= 1/1
+WINE_FOLDER ?= .venv/windows
 
-.PHONY: help setup setup-dev setup-old-python run test test-all test-old-python test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
+.PHONY: help setup setup-dev setup-old-python setup-windows run test test-all test-windows test-old-python test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
 
 help:  ## show this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | awk -F'\t' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -54,6 +55,13 @@ test-all: test  ## also run the tests with services (Prefect, Ray, PostgreSQL, M
 
 test-old-python: setup-old-python  ## run the tests that need Python 3.11, in a second environment; a skip fails
 	@$(OLD_VENV)/bin/python -m pytest -n auto --maxprocesses 4 --old-python tests
+
+setup-windows: setup-dev
+	@tests/windows/wine.sh $(WINE_FOLDER)
+
+test-windows: setup-windows  ## run the tests for Windows under Wine (as root on Debian 12), or with ONLY=ci those of CI
+	@$(WINE_FOLDER)/run python -m pytest -c tests/windows/pytest.ini tests/windows -k "test_$(ONLY)" </dev/null
+	@[ -n "$(ONLY)" ] || $(WINE_FOLDER)/run python -m tests.support.model_oracle.leftovers 30 $(SEED) </dev/null
 
 test-share: setup-dev  ## run the quick nightly tests, and the few that COMMIT (the current one) draws
 	@$(WITH_SERVICES) -m nightly --share=$(COMMIT) --verbose

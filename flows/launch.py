@@ -65,6 +65,7 @@ from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
+from quorumlab.sim_core.system.machine.operating_system import expect_unix
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.mlflow.client import tracking_address
@@ -77,6 +78,19 @@ Naming = Callable[[ExperimentConfig, Plan], str | None]
 """A function that returns a name for a planned experiment, or None to keep the plan's name."""
 _said: set[str] = set()
 """Warnings already shown. A program that runs many experiments sees each warning only once."""
+
+
+def _expect_system(config: ExperimentConfig) -> None:
+    """Refuse the settings that Windows cannot follow."""
+    if (
+        config.executor.kind not in ("auto", "inline", "processes")
+        or config.executor.partitions > 1
+    ):
+        expect_unix("SLURM" if config.executor.submits_job else "Ray")
+    if config.profile.kind == "memory":
+        expect_unix("profile.kind=memory")
+    if getattr(config, "isolation", None) == "fork":
+        expect_unix("isolation=fork")
 
 
 def prepare(
@@ -98,6 +112,7 @@ def prepare(
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.
     """
+    _expect_system(config)
     # The settings may have been stored by an older release.
     config, points = renewed(config, points)
     config = ProjectVersions.of(load_model(config.model)).continued(config, points)

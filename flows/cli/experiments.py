@@ -159,8 +159,7 @@ def run(
 def _import_shared_libraries() -> None:
     """Import the libraries that child processes share. Call this before any other late import.
 
-    `head_start` is imported inside this function because `--help` should be quick, and because that
-    module cannot be imported on Windows.
+    `head_start` is imported inside this function because `--help` should be quick.
     """
     from quorumlab.flows.head_start import import_shared_libraries
 

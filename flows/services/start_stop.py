@@ -66,6 +66,7 @@ from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.processes import DETACHED
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.execution.shared_ray import (
@@ -182,9 +183,9 @@ def _start_all(
             write_services(workspace, running.values())
 
     start(PREFECT)
-    if RAY not in running:
+    if IS_UNIX and RAY not in running:  # on Windows, experiments use worker processes
         SharedRay(folder, trouble="it is still starting").write()
-    start(RAY)
+        start(RAY)
     start(DASHBOARD)
     if MLFLOW not in running and (folder / DATABASE).exists():
         with console.status("opening MLflow's database"), mlflow_client(TrackingConfig(), folder):
@@ -195,7 +196,8 @@ def _start_all(
     with console.status("registering deployments"):
         for line in _register(programs[WORKER].environment):
             console.out(line, style="yellow" if line.startswith(WARNING) else None, highlight=False)
-    _await_ray(folder, running[RAY], console)  # overdue flows begin as soon as the worker does
+    if RAY in running:  # overdue flows begin as soon as the worker does
+        _await_ray(folder, running[RAY], console)
     start(WORKER)
     for name in (MLFLOW, WORKER, DASHBOARD):
         _await_answer(running[name], console)
@@ -309,7 +311,7 @@ def _programs(
 def _register(environment: Mapping[str, str]) -> list[str]:
     """Register the work pool and deployments; return the report on the project's deployments."""
     call = program_call(
-        ["quorumlab.flows.services.register", "--replace", "--shared-ray"], environment
+        ["quorumlab.flows.services.register", "--replace", *["--shared-ray"] * IS_UNIX], environment
     )
     result = subprocess.run(**call, capture_output=True, text=True, check=False)
     if result.returncode:
@@ -363,7 +365,7 @@ def stop_services(folder: Path, console: Console) -> None:
 
 
 def _print_addresses(folder: Path, services: Mapping[str, Service], console: Console) -> None:
-    has_ray = services[RAY].process is not None
+    has_ray = RAY in services and services[RAY].process is not None
     lines = [
         f"{name:<10} {services[name].address.removesuffix('/api'):<23} {purpose}"
         for name, purpose in PAGES.items()

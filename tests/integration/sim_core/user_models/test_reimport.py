@@ -1,0 +1,100 @@
+"""`isolation=reimport`: runs share a process with its libraries, and each gives what a new interpreter gives."""
+
+import random
+
+import pytest
+
+import quorumlab
+from tests.support.commands.projects import ran, write
+from tests.support.model_oracle.leftovers import HABITS, IN_A_LIBRARY, SHAPES, Case, wrong_runs
+
+pytestmark = pytest.mark.cold_models
+SETTINGS = (
+    "isolation=reimport",
+    "check_seed=false",
+    "experiment.seeds=[1,2,3,4]",
+    "experiment.replicates=4",
+)
+
+
+@pytest.fixture(autouse=True)
+def _in_project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize("habit", HABITS)
+def test_no_run_sees_what_an_earlier_one_has_left(habit, tmp_path):
+    shape = list(SHAPES)[list(HABITS).index(habit) % 2]
+    wrong, warnings = wrong_runs(Case(habit, shape, (2, 1), (11, 12, 13)), tmp_path)
+    assert wrong == []
+    is_noted = any("a library remembers earlier runs" in each for each in warnings)
+    if habit != "a setting at one seed":  # that run may be among the references, and leave nothing
+        assert is_noted == (habit in IN_A_LIBRARY and habit != "a cache")
+
+
+def processes_of(name):
+    """Return the process of each run. The models print it, since it would differ as a result."""
+    results = quorumlab.load(name)
+    return [results.files(run)["printed.txt"].read_text() for run in results.runs["run_id"]]
+
+
+def test_runs_of_a_mesa_model_share_one_import_of_mesa():
+    model = """
+        import os, mesa
+        class Walker(mesa.Agent):
+            made = 0
+        class Walkers(mesa.Model):
+            def __init__(self, size=1, seed=None):
+                super().__init__(rng=seed)
+                Walker.made += 1
+                self.walker, self.size, self.place = Walker(self), size, 0
+                reporters = {"place": "place", "ids": lambda m: Walker.made + m.walker.unique_id}
+                self.datacollector = mesa.DataCollector(reporters)
+                print(os.getpid())
+            def step(self):
+                self.place += self.size * self.random.randrange(100)
+                self.datacollector.collect(self)
+    """
+    write({"m.py": model})
+    done = ran(
+        "-m",
+        "--model",
+        "m.py:Walkers",
+        "parameters.size=1,2",
+        "simulation.steps=8",
+        *SETTINGS,
+        name="walk",
+    )
+    walks = [sum(map(random.Random(seed).randrange, [100] * 8)) for seed in (1, 2, 3, 4)]
+    assert done.values("place") == [size * walk for size in (1, 2) for walk in walks]
+    assert done.values("ids") == [2] * 8
+    assert len(set(processes_of("walk"))) == 2  # the first run is the reference
+
+
+def test_run_that_crashes_in_the_shared_process_gets_a_new_interpreter():
+    model = """
+        import os
+        def f(seed=0):
+            if seed == 4 and "--once" not in open("/proc/self/cmdline").read():
+                os.abort()
+            return {"y": seed}
+    """
+    write({"m.py": model})
+    assert ran("--model", "m.py:f", *SETTINGS).values("y") == [1, 2, 3, 4]
+
+
+def test_model_that_cannot_be_imported_twice():
+    model = """
+        import builtins
+        assert not hasattr(builtins, "taken")
+        builtins.taken = True
+        def f(seed=0): return {"y": seed}
+    """
+    write({"m.py": model})
+    assert ran("--model", "m.py:f", *SETTINGS).values("y") == [1, 2, 3, 4]
+
+
+def test_runs_are_reused_between_the_kinds_of_isolation():
+    write({"m.py": "def f(seed=0): return {'y': seed}"})
+    ran("--model", "m.py:f", *SETTINGS)
+    assert "(4 reused)" in ran("--model", "m.py:f", *SETTINGS[1:]).said

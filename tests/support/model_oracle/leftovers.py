@@ -1,0 +1,215 @@
+"""Generated models that leave something behind: in their own modules, in the process, or in a library.
+
+With `isolation=reimport`, the next run shares that process. Each run must still give what a new
+interpreter gives. This module needs nothing of POSIX, so it also runs on Windows:
+
+    python -m tests.support.model_oracle.leftovers COUNT FIRST_SEED
+"""
+
+import json
+import os
+import random
+import subprocess
+import sys
+import tempfile
+from contextlib import chdir
+from pathlib import Path
+from typing import NamedTuple
+from unittest.mock import patch
+
+import quorumlab
+
+ONE_IN = 7
+LIBRARY = """\
+import functools, itertools
+ids = itertools.count()
+SETTINGS = {"scale": 1}
+SEEN = []
+first = None
+
+class Thing:
+    made = 0
+    def __init__(self):
+        Thing.made += 1
+
+class Options:
+    speed = 1
+
+options = Options()
+
+def scale():
+    return SETTINGS["scale"]
+
+def remembered(value):
+    global first
+    first = value if first is None else first
+    return first
+
+@functools.lru_cache
+def square(n):
+    return n * n
+
+def _hidden():
+    calls = []
+    return lambda: calls.append(1) or len(calls)
+
+hidden = _hidden()
+"""
+# Each has the lines for the model's top level, and lines of a run that set `z`.
+IN_THE_MODEL = {
+    "a list": ("MADE = []", "MADE.append(1); z = len(MADE)"),
+    "a class": ("class A: n = 0", "A.n += 1; z = A.n"),
+    "a module imported late": ("", "import helper; helper.n += 1; z = helper.n"),
+    "a variable": (
+        "",
+        "z = len(os.environ.get('SO_FAR', '')); os.environ['SO_FAR'] = 'x' * (z + 1)",
+    ),
+    "the folder": ("", "z = len(os.listdir('data')); os.chdir('data')"),
+    "an open file": ("LOG = open('log.txt', 'a')", "LOG.write('row'); LOG.flush(); z = LOG.tell()"),
+    "a log": (
+        "import logging; logging.basicConfig(filename='run.log', level=logging.INFO)",
+        "logging.info('row'); z = len(open('run.log').readlines())",
+    ),
+    "an exit handler": ("import atexit; atexit.register(print, 'end')", "z = 1"),
+    "a thread": (
+        "import threading, time",
+        "z = threading.active_count(); threading.Thread(target=lambda: time.sleep(9), daemon=True).start()",
+    ),
+}
+IN_A_LIBRARY = {
+    "a counter": ("import toolkit", "z = next(toolkit.ids)"),
+    "a counter in a class": ("import toolkit", "z = toolkit.Thing().made"),
+    "a closure": ("import toolkit", "z = toolkit.hidden()"),
+    "a cache": ("import toolkit", "z = toolkit.square(size)"),
+    "the first point": ("import toolkit", "z = toolkit.remembered(size)"),
+    "the first seed": ("import toolkit", "z = toolkit.remembered(seed)"),
+    "the first point, imported late": ("", "import toolkit; z = toolkit.remembered(size)"),
+    "a setting at one point": (
+        "import toolkit",
+        "size == 2 and toolkit.SETTINGS.update(scale=5); z = toolkit.scale()",
+    ),
+    "a setting at one seed": (
+        "import toolkit",
+        "seed == 12 and setattr(toolkit.options, 'speed', 7); z = toolkit.options.speed",
+    ),
+    "a patch": (
+        "import toolkit; was = toolkit.scale; toolkit.scale = lambda: was() + 1",
+        "z = toolkit.scale()",
+    ),
+    "a patch of Python at one point": (
+        "import math",
+        "size == 2 and setattr(math, 'floor', math.ceil); z = math.floor(2.5)",
+    ),
+}
+HABITS = IN_THE_MODEL | IN_A_LIBRARY
+SHAPES = {
+    "function": (
+        "def run(size=1, seed=0):\n    {lines}\n    return {{'z': z, 'y': size * random.Random(seed).random()}}",
+        "model.py:run",
+        "import model; found = model.run({size}, {seed})",
+    ),
+    "class": (
+        (
+            "class Model:\n    def __init__(self, size=1, seed=0):\n        {lines}\n"
+            "        self.z, self.y, self.rng = z, size, random.Random(seed)\n"
+            "    def step(self):\n        self.y += self.rng.random()\n"
+            "    def metrics(self):\n        return {{'z': self.z, 'y': self.y}}"
+        ),
+        "model.py:Model",
+        "import model; m = model.Model({size}, {seed}); m.step(); m.step(); found = m.metrics()",
+    ),
+    "script": (
+        "size = 1\nseed = 0\n{lines}\ny = size * random.Random(seed).random()\nprint('z:', z)\nprint('y:', repr(y))",
+        "model.py",
+        (
+            "exec(open('model.py').read().replace('size = 1', 'size = {size}').replace('seed = 0', 'seed = {seed}'))\n"
+            "found = {{'z': z, 'y': y}}"
+        ),
+    ),
+}
+QUICK = (
+    "executor=inline",
+    "orchestrator=none",
+    "tracking=off",
+    "validation=off",
+    "output.plots=false",
+)
+
+
+class Case(NamedTuple):
+    habit: str
+    shape: str
+    sizes: tuple
+    seeds: tuple
+
+    @classmethod
+    def of(cls, seed):
+        rng = random.Random(f"leftovers {seed}")
+        sizes = tuple(rng.sample((1, 2, 3), rng.choice((2, 3))))
+        seeds = tuple(rng.sample((11, 12, 13), rng.choice((1, 2, 3))))
+        return cls(rng.choice(list(HABITS)), rng.choice(list(SHAPES)), sizes, seeds)
+
+    def write(self, project):
+        top, lines = HABITS[self.habit]
+        (project / "data").mkdir(parents=True)
+        (project / "data" / "a.txt").write_text("a")
+        (project / "helper.py").write_text("n = 0")
+        body = SHAPES[self.shape][0].format(lines=lines)
+        (project / "model.py").write_text(f"import os, random\n{top}\n{body}\n")
+
+    def by_hand(self, size, seed, project):
+        self.write(project)
+        code = SHAPES[self.shape][2].format(size=size, seed=seed)
+        command = [sys.executable, "-c", f"{code}\nimport json; print('found', json.dumps(found))"]
+        done = subprocess.run(command, cwd=project, capture_output=True, text=True, check=True)
+        (line,) = (line for line in done.stdout.splitlines() if line.startswith("found "))
+        found = json.loads(line.removeprefix("found "))
+        return size, seed, found["z"], found["y"]
+
+
+def wrong_runs(case, folder):
+    """Return the runs of a case that differ from a new interpreter's, and the warnings of its experiment."""
+    (libraries := folder / "site-packages").mkdir(parents=True)
+    (libraries / "toolkit.py").write_text(LIBRARY)
+    case.write(folder / "project")
+    with chdir(folder / "project"), patch.dict(os.environ, PYTHONPATH=str(libraries)):
+        expected = {
+            case.by_hand(size, seed, folder / f"by-hand-{size}-{seed}")
+            for size in case.sizes
+            for seed in case.seeds
+        }
+        results = quorumlab.run(
+            "model=external",
+            f"program={SHAPES[case.shape][1]}",
+            f"parameters.size={','.join(map(str, case.sizes))}",
+            f"experiment.seeds={list(case.seeds)}",
+            *(["simulation.steps=2"] if case.shape == "class" else []),
+            *("isolation=reimport", "workspace=../workspace", "check_seed=false", *QUICK),
+            quiet=True,
+        )
+    runs = results.to_frame().to_dict("records")
+    found = {(run["size"], run["seed"], run["z"], run["y"]) for run in runs}
+    return sorted(found ^ expected), results.warnings
+
+
+def differences(seed, folder):
+    """Yield how the runs of a seed's model differ from those by hand."""
+    from tests.support.model_oracle.judging import Difference
+
+    case = Case.of(seed)
+    if wrong := wrong_runs(case, folder)[0]:
+        yield Difference("an earlier run shows", f"{case}: {wrong}")
+
+
+def main(count, first_seed):
+    n_failed = 0
+    for seed in range(first_seed, first_seed + count):
+        wrong, _ = wrong_runs(Case.of(seed), Path(tempfile.mkdtemp(prefix="oracle-")).resolve())
+        n_failed += bool(wrong)
+        print(seed, Case.of(seed), wrong or "right", flush=True)
+    print(f"{count} models, {n_failed} failed")
+    return int(n_failed > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main(*map(int, sys.argv[1:])))

@@ -1,0 +1,214 @@
+"""What a user does on Windows. These tests run in Windows' own Python: `make test-windows` uses Wine.
+
+They start real commands in a folder with a space and an accent, and use none of the other tests' fixtures.
+"""
+
+import json
+import random
+import re
+import subprocess
+import sys
+import textwrap
+import time
+import zipfile
+from pathlib import Path
+
+import httpx
+import psutil
+import pytest
+
+pytestmark = pytest.mark.skipif(sys.platform != "win32", reason="needs Windows")
+QUORUMLAB = (sys.executable, "-P", "-m", "quorumlab.flows.cli.main")
+ALONE = ("orchestrator=none", "tracking=off", "validation=off", "output.plots=false")
+QUICK = (*ALONE, "executor=inline", "check_seed=false", "output.tables=false")
+SHOP = """
+    import random
+    CALLS = []
+    def f(a=1, seed=0):
+        CALLS.append(1)
+        log = open("out.csv", "w")
+        log.write(f"a\\n{a}\\n")
+        print("\\u03bb")
+        rate = int(open("data/rate.csv").read())
+        return {"y": a * rate + random.Random(seed).random(), "calls": len(CALLS)}
+"""
+WALK = """
+    import os, pathlib, random, subprocess, sys, time
+    class Walk:
+        def __init__(self, seed=0):
+            self.rng, self.place, self.n = random.Random(seed), 0.0, 0
+        def step(self):
+            self.n += 1
+            self.place += self.rng.random()
+            with open("steps.txt", "a") as file:
+                file.write(f"{self.n}\\n")
+            if self.n == 25 and os.environ.get("HALT"):
+                subprocess.Popen([sys.executable, "-c", "import time; time.sleep(600)"])
+                pathlib.Path(os.environ["HALT"]).touch()
+                time.sleep(600)
+        def metrics(self):
+            return {"place": self.place}
+"""
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path, monkeypatch):
+    (project := tmp_path / "Zoë's models").mkdir()
+    monkeypatch.chdir(project)
+    monkeypatch.delenv("QUORUMLAB_WORKSPACE", raising=False)
+
+
+def write(files):
+    for name, text in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_text(textwrap.dedent(text), "utf-8")
+
+
+def start(*words):
+    pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    return subprocess.Popen([*QUORUMLAB, *words], text=True, errors="replace", **pipes)
+
+
+def said_by(process, code=0):
+    said = " ".join(process.communicate(timeout=600)[0].split())
+    assert process.returncode == code, said
+    return said
+
+
+def command(*words, code=0):
+    return said_by(start(*words), code)
+
+
+def values(name, metric):
+    summary = json.loads(Path("workspace/experiments", name, "summary.json").read_bytes())
+    return [run["metrics"][metric] for run in summary["runs"]]
+
+
+def wait_for(condition, seconds=120):
+    deadline = time.monotonic() + seconds
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.2)
+
+
+def test_ci_sweep_by_two_commands_at_once_and_after_an_edit_of_its_data():
+    write({"shop.py": SHOP, "data/rate.csv": "3"})
+    sweep = ("run", "-m", "--model", "shop.py:f", "parameters.a=1,2", "experiment.seeds=[5,6,7]")
+    both = [start(*sweep, *ALONE, "experiment.name=first") for _ in range(2)]
+    assert sum("(6 reused)" in said_by(each) for each in both) == 1
+    draws = [random.Random(seed).random() for seed in (5, 6, 7)]
+    assert values("first", "y") == [3 * a + draw for a in (1, 2) for draw in draws]
+    assert values("first", "calls") == [1] * 6
+    assert Path("out.csv").read_text() in ("a\n1\n", "a\n2\n")
+    write({"data/rate.csv": "5"})
+    assert "data/rate.csv changed" in command(*sweep, *QUICK, "experiment.name=second")
+    assert values("second", "y") == [5 * a + draw for a in (1, 2) for draw in draws]
+
+
+def test_ci_killed_command_leaves_no_process_and_is_resumed(tmp_path, monkeypatch):
+    write({"walk.py": WALK})
+    keys = "experiment.seeds=[3]", "simulation.steps=40", "checkpoint.every=10", "check_seed=false"
+    with monkeypatch.context() as halting:
+        halting.setenv("HALT", str(tmp_path / "halted"))
+        process = start("run", "--model", "walk.py:Walk", "experiment.name=walk", *keys, *ALONE)
+    wait_for((tmp_path / "halted").exists)
+    wait_for(lambda: any(Path("workspace/checkpoints").glob("[!.]*")))
+    descendants = psutil.Process(process.pid).children(recursive=True)
+    process.kill()
+    process.wait()
+    assert len(descendants) >= 3
+    assert psutil.wait_procs(descendants, timeout=30)[1] == []
+    assert "started over" not in command("resume", "walk")
+    rng = random.Random(3)
+    assert values("walk", "place") == [sum(rng.random() for _ in range(40))]
+    assert Path("steps.txt").read_text().split() == list(map(str, range(1, 41)))
+
+
+def test_readme_with_all_defaults_and_its_archive():
+    write({"shop.py": SHOP, "data/rate.csv": "3"})
+    keys = "parameters.a=1,2,3", "experiment.replicates=3", "experiment.name=shop"
+    said = command("run", "-m", "--model", "shop.py:f", *keys)
+    assert ("y rises with a" in said, "ledger valid" in said, "warning" in said) == (
+        True,
+        True,
+        False,
+    )
+    assert "y rises with a" in command("compare", "shop")
+    command("plot", "shop", "--x", "a", "--y", "y", "--output", "y.pdf")
+    command("archive", "shop", "shop.zip")
+    with zipfile.ZipFile("shop.zip") as archive:
+        assert any(name.endswith("/data/rate.csv") for name in archive.namelist())
+    command("reproduce", "shop.zip", "../copy", "--yes")
+
+
+def test_script_command_and_program():
+    program = """
+        import json, sys
+        for line in sys.stdin:
+            request = json.loads(line)
+            print(json.dumps({"done": True, "metrics": {"y": request["parameters"]["a"]}}), flush=True)
+    """
+    length = "import sys; print('y:', len(sys.argv[1]))"
+    write({"script.py": "A = 1\nprint('y:', 2 * A)", "length.py": length, "program.py": program})
+    studies = {
+        "script": ("script.py", "parameters.A=3,4", [6, 8]),
+        "command": ("python length.py {a}", "parameters.a='R&D a|b',c", [7, 1]),
+        "program": ("python program.py", "parameters.a=3,4", [3, 4]),
+    }
+    for name, (model, sweep, expected) in studies.items():
+        keys = f"experiment.name={name}", "experiment.replicates=1", "executor=inline", *ALONE
+        said = command("run", "-m", "--model", model, "--python", sys.executable, sweep, *keys)
+        assert (values(name, "y"), "could not be checked" in said) == (expected, False), said
+
+
+def test_file_beside_the_project_is_found_once_it_is_named():
+    model = """
+        import os
+        def f(seed=0):
+            name = os.pardir + os.sep + "etar"[::-1]
+            return {"y": int(open(name).read()) if os.path.exists(name) else 0}
+    """
+    write({"m.py": model, "../rate": "4"})
+    words = "run", "--model", "m.py:f", "experiment.replicates=1", *QUICK
+    assert "Set inputs=[../rate]" in command(*words, code=1)
+    command(*words, "inputs=[../rate]", "experiment.name=named")
+    assert values("named", "y") == [4]
+
+
+def test_output_that_another_program_has_open_is_kept_in_the_workspace():
+    write({"shop.py": SHOP, "data/rate.csv": "3"})
+    words = "run", "--model", "shop.py:f", "experiment.replicates=1", *QUICK
+    command(*words)
+    with Path("out.csv").open() as in_excel:
+        assert "such as Excel, close it there" in command(*words, "parameters.a=2")
+        assert in_excel.read() == "a\n1\n"
+    kept = {path.read_text() for path in Path("workspace/run_files").rglob("out.csv")}
+    assert "a\n2\n" in kept
+
+
+@pytest.mark.parametrize("setting", ["executor=ray_local", "executor=slurm", "isolation=fork"])
+def test_what_windows_lacks_is_refused(setting):
+    write({"m.py": "def f(seed=0): return 1"})
+    assert "needs Linux or macOS" in command("run", "--model", "m.py:f", *ALONE, setting, code=2)
+
+
+def test_form_runs_a_model_while_the_services_are_up():
+    write({"m.py": "def f(a=1, seed=0): return {'y': 7 * a}"})
+    command("init", "--model", "m.py:f")
+    try:
+        address = re.search(r"Prefect (http\S+)", command("up"))[1]
+        login = tuple(next(Path("workspace").glob("prefect*login*")).read_text().strip().split(":"))
+        with httpx.Client(base_url=f"{address}/api", auth=login, timeout=60) as prefect:
+            deployments = prefect.post("/deployments/filter").json()
+            (form,) = (each["id"] for each in deployments if each["name"] == "f")
+            values_of_form = {"parameters": {"a": 3}}
+            started = prefect.post(f"/deployments/{form}/create_flow_run", json=values_of_form)
+            place = f"/flow_runs/{started.raise_for_status().json()['id']}"
+            ends = ("COMPLETED", "FAILED", "CRASHED")
+            wait_for(lambda: prefect.get(place).json()["state_type"] in ends, seconds=600)
+            state = prefect.get(place).json()["state"]
+    finally:
+        command("down")
+    assert state["type"] == "COMPLETED", state["message"]
+    (experiment,) = Path("workspace/experiments").iterdir()
+    assert set(values(experiment.name, "y")) == {21}
