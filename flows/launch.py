@@ -87,8 +87,8 @@ def _expect_system(config: ExperimentConfig) -> None:
         or config.executor.partitions > 1
     ):
         expect_unix("SLURM" if config.executor.submits_job else "Ray")
-    if config.profile.kind == "memory":
-        expect_unix("profile.kind=memory")
+    if config.profiling.kind == "memory":
+        expect_unix("profiling.kind=memory")
     if getattr(config, "isolation", None) == "fork":
         expect_unix("isolation=fork")
 

@@ -197,7 +197,7 @@ def test_form_runs_a_model_while_the_services_are_up():
     command("init", "--model", "m.py:f")
     try:
         address = re.search(r"Prefect (http\S+)", command("up"))[1]
-        login = tuple(next(Path("workspace").glob("prefect*login*")).read_text().strip().split(":"))
+        login = tuple(Path("workspace/prefect.password").read_text().strip().split(":"))
         with httpx.Client(base_url=f"{address}/api", auth=login, timeout=60) as prefect:
             deployments = prefect.post("/deployments/filter").json()
             (form,) = (each["id"] for each in deployments if each["name"] == "f")
