@@ -92,6 +92,7 @@ check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
 	@$(BIN)/mypy
+	@deployments/check_systems.sh
 	@$(BIN)/lint-imports
 	@$(MAKE) --no-print-directory docs
 	@$(MAKE) --no-print-directory audit AUDIT=$(or $(AUDIT),optional)

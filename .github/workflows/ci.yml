@@ -57,7 +57,7 @@ jobs:
 
   windows:
     runs-on: windows-2025
-    timeout-minutes: 15
+    timeout-minutes: 45
     defaults:
       run:
         shell: bash
@@ -71,3 +71,7 @@ jobs:
       - run: python -m pip install .
       - run: quorumlab --help
       - run: quorumlab compare tests/unit/sim_core/tables/files/clean.csv
+      - run: python -m pip install ".[all]" pytest
+      - run: quorumlab run +study=quickstart
+      - run: python -m pytest -c tests/windows/pytest.ini tests/windows
+      - run: python -m tests.support.model_oracle.leftovers 30 1

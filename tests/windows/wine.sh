@@ -6,7 +6,7 @@
 #
 # It needs Debian 12 on x86-64, root and micromamba, and takes 2 GB. A second call only installs what has
 # changed. `run` gives its command a network that has only loopback, and ends all Windows processes
-# afterwards. Use one `run` at a time for a folder. CONTRIBUTING.md says where Wine differs from Windows.
+# afterwards. Use one `run` at a time for a folder. docs/contributors/tests.md says how Wine differs.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 mkdir -p "$1"
