@@ -76,6 +76,8 @@ class Manifest(BaseModel, frozen=True):
     These names are published, unlike those in `ProjectFiles.left_out`. In archives made by earlier
     releases, the list also includes files that no run needs.
     """
+    system: str | None = Field(None, pattern=r"^\w{1,20}$")
+    """The operating system on which the archive was made. Archives before 0.8.0 lack it."""
 
 
 def is_allowed(name: str) -> bool:

@@ -10,7 +10,6 @@ from quorumlab.sim_core.analysis.categories import category_names, shares_of_cat
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names, settings_by_label
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.analysis.series import stored_series
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.findings.findings import Findings
@@ -88,6 +87,8 @@ def _title_doubts(
     names = _result_names(runs)
     if not title_doubts(config, settings, names):  # the series cost a query
         return []
+    from quorumlab.sim_core.analysis.series import stored_series  # a table's report has no ledger
+
     return title_doubts(config, settings, [*names, *stored_series(ledger, finished)])
 
 

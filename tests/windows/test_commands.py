@@ -8,6 +8,7 @@ import random
 import re
 import subprocess
 import sys
+import tempfile
 import textwrap
 import time
 import zipfile
@@ -65,12 +66,20 @@ def write(files):
 
 
 def start(*words):
-    pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    return subprocess.Popen([*QUORUMLAB, *words], text=True, errors="replace", **pipes)
+    """The output goes to a file, because a service of Wine may keep a pipe open."""
+    log = tempfile.TemporaryFile("w+", errors="replace")  # noqa: SIM115 - `said_by` closes it
+    process = subprocess.Popen(
+        [*QUORUMLAB, *words], stdin=subprocess.DEVNULL, stdout=log, stderr=log
+    )
+    process.log = log
+    return process
 
 
 def said_by(process, code=0):
-    said = " ".join(process.communicate(timeout=600)[0].split())
+    process.wait(timeout=600)
+    with process.log as log:
+        log.seek(0)
+        said = " ".join(log.read().split())
     assert process.returncode == code, said
     return said
 

@@ -1,6 +1,7 @@
 """The `archive` command: pack experiments with everything that others need to repeat them.
 
 `flows/archive/__init__.py` explains the contents of an archive. If an experiment draws its inputs
+import platform
 from a calibration, this module adds that calibration too. It then *stages* (assembles) the
 archive's project and ledger in a temporary folder, and writes the reports again from that ledger.
 The author's reports are not copied, because they may contain local paths or be older than the runs.
@@ -100,6 +101,7 @@ def archive_experiments(
             experiments=[origin.experiment for origin, _ in study],
             python=python,
             left_out=project.lacking,
+            system=platform.system(),
         )
         status.update("packing")
         describe(top, target.name, manifest, study)

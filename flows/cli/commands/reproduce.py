@@ -27,6 +27,7 @@ produces the results.
 
 from __future__ import annotations
 
+import platform
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -325,6 +326,12 @@ def _print_conclusion(
     if libraries and manifest.python and may_install:
         purpose = "get the recorded ones" if worst else "add runs, which needs the recorded ones"
         _print_line(console, f"To {purpose}, pass --install")
+    if worst and manifest.system not in (None, platform.system()):
+        _print_line(
+            console,
+            f"systems that differ: {manifest.system} -> {platform.system()}. They round functions "
+            "such as exp and log differently in the last digit, and a model can amplify that",
+        )
     style = STYLES.get(worst, "bold green")
     count = (
         f"{runs.count(worst):,} of {len(runs):,}"

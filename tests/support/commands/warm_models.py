@@ -7,14 +7,13 @@ has the mark `cold_models`.
 
 import atexit
 import re
-import subprocess
 import sys
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
-from types import SimpleNamespace
 from unittest.mock import patch
 
+from quorumlab.sim_core.system.machine.processes import start_tree
 from quorumlab.sim_core.user_models import process
 from tests.support.commands import warm
 
@@ -22,7 +21,7 @@ PRELOAD = f"""
 import ctypes, sys
 sys.modules["quorumlab_worker"] = type(sys)("quorumlab_worker")
 sys.modules["quorumlab_worker"].__path__ = [{str(process.WORKER.parent)!r}]
-import quorumlab_worker.server
+import quorumlab_worker.server, quorumlab_worker.watcher
 """
 MAIN = "import sys; del sys.path[0]; sys.modules['quorumlab_worker.server'].main(sys.argv[1])"
 OF_A_MODEL = {
@@ -36,20 +35,19 @@ IMPORTS_MESA = re.compile(rb"(?m)^(import (\w+, )*|from (quorumlab\.)?)mesa\b")
 
 @contextmanager
 def warm_models():
-    with patch.object(process, "subprocess", SimpleNamespace(Popen=_start, PIPE=subprocess.PIPE)):
+    with patch.object(process, "start_tree", _start):
         yield
 
 
-def _start(argv, *, env, start_new_session, **options):
+def _start(argv, *, env, ends_with_parent, **options):
     *command, program = argv
     is_usual = (
         command == [sys.executable, "-u", str(process.WORKER)]
-        and start_new_session
         and OF_A_MODEL.items() <= env.items()
         and warm.read_at_start(env) == warm.read_at_start(warm.USUAL | OF_A_MODEL)
     )
     if not (warm.IS_POSSIBLE and is_usual):
-        return subprocess.Popen(argv, env=env, start_new_session=start_new_session, **options)
+        return start_tree(argv, env=env, ends_with_parent=ends_with_parent, **options)
     return _interpreter(_needs_mesa(program)).start("-c", MAIN, program, env=env, **options)
 
 
