@@ -1,7 +1,6 @@
 """The `archive` command: pack experiments with everything that others need to repeat them.
 
 `flows/archive/__init__.py` explains the contents of an archive. If an experiment draws its inputs
-import platform
 from a calibration, this module adds that calibration too. It then *stages* (assembles) the
 archive's project and ledger in a temporary folder, and writes the reports again from that ledger.
 The author's reports are not copied, because they may contain local paths or be older than the runs.
@@ -11,6 +10,7 @@ settings contain a password. Only then is the ZIP file written.
 
 from __future__ import annotations
 
+import platform
 from collections.abc import Iterator, Sequence
 from contextlib import chdir
 from datetime import UTC, datetime
