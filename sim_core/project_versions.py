@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.config import ExperimentConfig
@@ -20,6 +21,10 @@ class ProjectVersions(Capability):
     def continued(self, config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
         """Return a configuration with the version that its experiment began with, if that still holds."""
         return config
+
+    def working_folder(self, config: ExperimentConfig, workspace: Path) -> Path | None:
+        """Return the folder in which an experiment's version was frozen, if that is known."""
+        return None
 
     def notes_before_registering(self, ledger: Ledger, name: str, config: Stored) -> Sequence[str]:
         """Return what to tell the user about the runs that an experiment is going to reuse."""

@@ -29,7 +29,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
-from pathlib import PurePath
+from pathlib import PurePosixPath
 
 from quorumlab.flows.archive.needs import Needs
 from quorumlab.flows.archive.project import ProjectFiles
@@ -113,7 +113,7 @@ class Names:
             name = project.name_of(version, entry.name)
             if entry.kind == Kind.FILE or name in project.left_out:
                 continue
-            is_listed = listed_folders & {entry.name, str(PurePath(entry.name).parent)}
+            is_listed = listed_folders & {entry.name, str(PurePosixPath(entry.name).parent)}
             is_expected = entry.name in used_paths or self.is_spelt_out(entry.name) or is_listed
             if is_expected and not project.choices.excludes(root / entry.name):
                 folders.add(name)
@@ -161,7 +161,9 @@ class Names:
         Each is mapped to one packed file that mentions it.
         """
         paths_by_name = {
-            PurePath(name).name: name for name in self._project.left_out if name in self._hidden
+            PurePosixPath(name).name: name
+            for name in self._project.left_out
+            if name in self._hidden
         }
         return {
             paths_by_name[word]: file
@@ -188,8 +190,8 @@ class Names:
 
 
 def _with_folders(names: Iterable[str]) -> set[str]:
-    return {str(part) for name in names for part in (name, *PurePath(name).parents)}
+    return {str(part) for name in names for part in (name, *PurePosixPath(name).parents)}
 
 
 def _last_parts(names: Iterable[str]) -> set[str]:
-    return {PurePath(name).name for name in names}
+    return {PurePosixPath(name).name for name in names}

@@ -45,7 +45,7 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from functools import cached_property, reduce
 from operator import or_
-from pathlib import PurePath
+from pathlib import PurePosixPath
 from typing import Any
 
 from quorumlab.sim_core.errors import UserError
@@ -189,7 +189,7 @@ class _Clues:
             # files below `data`.
             is_covered_by_parent = (
                 _parent_folder(folder) in listed_folders
-                and PurePath(folder).name not in mentioned_parts
+                and PurePosixPath(folder).name not in mentioned_parts
             )
             if folder == "." or not is_covered_by_parent:
                 files_in_folder = _names_below(folder, listed_files)
@@ -275,7 +275,7 @@ class _Clues:
         used_paths = {name for use in self._used.uses for name in use.paths}
         linked = {*version.names_of(Kind.LARGE), *version.names_of(Kind.IGNORED)}
         below_links = {
-            name for name in used_paths if linked & set(map(str, PurePath(name).parents))
+            name for name in used_paths if linked & set(map(str, PurePosixPath(name).parents))
         }
         existing = {name for name in linked | below_links if (self._root / name).is_file()}
         names = {*version.files, *version.names_of(Kind.FILE), *existing, *self._input_files}
@@ -368,16 +368,18 @@ def _collapsed_folders(use: Use) -> Collection[str]:
 
 def _matching_patterns(folder: str, names: set[str], words: Collection[str]) -> set[str]:
     """Return the files in a listed folder that match the patterns in the model's code."""
-    patterns = {PurePath(word).name for word in words if "*" in word and _may_lead_to(word, folder)}
+    patterns = {
+        PurePosixPath(word).name for word in words if "*" in word and _may_lead_to(word, folder)
+    }
     if folder != ".":
         patterns |= {f"*{word}" for word in words if ENDING.fullmatch(word)}
     narrow = [pattern for pattern in patterns if re.search(r"\w", pattern)]
-    return {name for name in names if any(fnmatchcase(PurePath(name).name, p) for p in narrow)}
+    return {name for name in names if any(fnmatchcase(PurePosixPath(name).name, p) for p in narrow)}
 
 
 def _may_lead_to(pattern: str, folder: str) -> bool:
-    fixed = [part for part in PurePath(pattern).parts[:-1] if re.fullmatch(r"[\w .-]+", part)]
-    return not fixed or PurePath(folder).name in fixed
+    fixed = [part for part in PurePosixPath(pattern).parts[:-1] if re.fullmatch(r"[\w .-]+", part)]
+    return not fixed or PurePosixPath(folder).name in fixed
 
 
 def _names_below(folder: str, names: Iterable[str]) -> set[str]:
@@ -389,4 +391,4 @@ def _parent_folder(name: str) -> str:
 
 
 def _suffix(name: str) -> str:
-    return PurePath(name).suffix.lower()
+    return PurePosixPath(name).suffix.lower()

@@ -104,7 +104,7 @@ class ProjectFiles:
 
     def name_of(self, version: Version, name: str) -> str:
         """Given a file of a version, return the name that the file has in the archive."""
-        return os.path.normpath(f"{self.roots[version.root]}/{name}")
+        return with_slashes(os.path.normpath(f"{self.roots[version.root]}/{name}"))
 
     def name_of_input(self, name: str) -> str | None:
         """Given a path relative to the working folder, return the file's name in the archive.

@@ -26,7 +26,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine import shell
-from quorumlab.sim_core.system.machine.paths import relative_name
+from quorumlab.sim_core.system.machine.paths import relative_name, with_slashes
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
@@ -169,7 +169,7 @@ def _program_settings(
         archive_path = os.path.join(  # noqa: PTH118
             project.roots[version.root], relative_name(file, version.root)
         )
-        program = f"{os.path.normpath(archive_path)}:{parts[1]}"
+        program = f"{with_slashes(os.path.normpath(archive_path))}:{parts[1]}"
     reduced = records.versions[version.id]
     return {
         "frozen": reduced.id,

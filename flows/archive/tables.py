@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from pathlib import PurePath
+from pathlib import PurePosixPath
 
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -53,7 +53,7 @@ def withheld_tables(
         if project.choices.includes(project.source / name):
             continue
         text = _strings_as_assignments(stored)
-        if any(PurePath(output).match(form) for output in outputs for form in sources[name]):
+        if any(PurePosixPath(output).match(form) for output in outputs for form in sources[name]):
             project.left_out[name] = COPIED
         elif is_secret("", text.encode()):
             project.left_out[name] = CONFIDENTIAL
@@ -70,7 +70,7 @@ def _patterns_of_copies(table: str, row: RunRow) -> list[str]:
     if table.endswith(FINAL_AGENTS):
         patterns.append("*agents.parquet")
     if result_file := row.config.get("collect", {}).get("file"):
-        patterns.append(re.sub(r"\{.*?\}", "*", PurePath(result_file).name))
+        patterns.append(re.sub(r"\{.*?\}", "*", PurePosixPath(result_file).name))
     return patterns
 
 

@@ -37,7 +37,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.editing import EditedFiles
 from quorumlab.sim_core.user_models.isolation import Isolation
-from quorumlab.sim_core.user_models.library_check import LibraryCheck
+from quorumlab.sim_core.user_models.library_check import LibraryCheck, Numbers
 from quorumlab.sim_core.user_models.model_process.calling.head_start import HEAD_START
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
@@ -163,8 +163,8 @@ class LoadedModel:
         isolation = self.isolation.choose(request, self.description)
         is_reference = False
         if isolation == "reimport":
-            execute = partial(self._last_response, max_mb=max_mb)
-            is_reference = not self.library_check.allows_sharing(request, execute)
+            execute = partial(self._send, max_mb=max_mb)
+            is_reference = not self.library_check.allows_sharing(execute)
             isolation = "process" if is_reference else isolation
             self.isolation.is_given_up = self.library_check.has_failed
         if self.isolation.is_given_up and self._isolation in (None, "reimport"):
@@ -173,14 +173,6 @@ class LoadedModel:
         self.last_isolation = isolation
         responses = self._send(request | {"isolation": isolation}, poll, max_mb)
         return self._watched(request, responses, is_reference=is_reference)
-
-    def _last_response(
-        self, request: Request, poll: Callable[[], None], max_mb: float | None
-    ) -> Response:
-        last = Response()
-        for last in self._send(request, poll, max_mb):  # noqa: B007
-            continue
-        return last
 
     def _send(
         self, request: Request, poll: Callable[[], None], max_mb: float | None
@@ -201,16 +193,19 @@ class LoadedModel:
         is_shared = self.last_isolation == "reimport"
         is_default_fork = is_python and not request["isolation"] and self.last_isolation == "fork"
         is_second_try = self.isolation.begin_request()
+        numbers = Numbers(has_steps=not request.get("resume"))
         began = time.monotonic()
         try:
             with closing(responses):
                 for response in responses:
                     if is_shared:
                         self.library_check.note_shared(response)
-                    elif is_reference and "done" in response:
+                    elif is_reference:
+                        numbers.add(response)
+                    if is_reference and "done" in response:
                         seconds = time.monotonic() - began
                         self.library_check.note_reference(
-                            request, response, seconds, self.start_seconds
+                            request, numbers, seconds, self.start_seconds
                         )
                     yield response
         except ModelFailed:

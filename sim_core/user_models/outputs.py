@@ -158,6 +158,7 @@ class RunFolder:
         checkout = self._checkout
         opened = opened.with_targets(checkout)
         self._note_use(opened)
+        checkout.note_written(opened.written)
         changes = checkout.changes()
         self._loaded.is_clean = checkout.was_untouched
         if not changes and not self.manifest and self._inputs.is_covered(opened):

@@ -6,12 +6,16 @@ Only the driver calls these methods. They import the ledger late, which keeps wo
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.model_interface.provenance import Stored
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.versions.store import VersionStore
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
@@ -25,6 +29,14 @@ class ExternalVersions(ProjectVersions):
         from quorumlab.sim_core.user_models.continuing import continued
 
         return continued(config, points)
+
+    def working_folder(self, config: ExperimentConfig, workspace: Path) -> Path | None:
+        """Return the folder of the version that the settings name, if the workspace still has it."""
+        store = VersionStore(workspace)
+        with suppress(WorkspaceError):
+            if frozen := getattr(config, "frozen", None):
+                return store.start_of(store.version(frozen))
+        return None
 
     def notes_before_registering(self, ledger: Ledger, name: str, config: Stored) -> Sequence[str]:
         """Name the changed files that no stored run has used."""

@@ -59,7 +59,9 @@ from quorumlab.sim_core.system.machine.files import (
     mode_of,
     read_at,
     reason_for,
+    target_of,
 )
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.copies import new_folder
 from quorumlab.sim_core.versions.fingerprints import fingerprint, reading, sha256_of
@@ -191,6 +193,12 @@ class Checkout:
         """Return whether each run finds something at a path."""
         return path.name in self._stamps.get(str(path.parent), ())
 
+    def note_written(self, paths: Iterable[str]) -> None:
+        """Make sure that these files count as changed. On Windows, a write may leave a stamp as it was."""
+        for path in () if IS_UNIX else map(Path, paths):
+            if path in self.first and path.is_file():
+                os.utime(path, ns=(LONG_AGO_NS, time.time_ns()))
+
     def changes(self) -> list[Path]:
         """Return the files, folders and links that were made or changed since the last `reset`."""
         touched = [] if self._is_as_placed() else list(self._touched(str(self.top)))
@@ -223,7 +231,7 @@ class Checkout:
         for path in self.changes():
             mode = mode_of(path.lstat())
             if stat.S_ISLNK(mode):
-                self._add(path, Entry("", Kind.LINK, target=str(path.readlink())))
+                self._add(path, Entry("", Kind.LINK, target=target_of(path)))
             elif stat.S_ISDIR(mode):
                 self._add(path, Entry("", Kind.FOLDER, stat.S_IMODE(mode)))
             elif stat.S_ISREG(mode):
@@ -383,9 +391,14 @@ class Checkout:
         names = (name for name in self.version.named if not os.path.isabs(name))
         return [absolute(name, self.start) for name in names]
 
-    def unreachable(self, missed: Iterable[Path]) -> list[str]:
-        """Return the paths that a run has missed although the model would find them by hand."""
+    def unreachable(self, missed: Iterable[Path], listed: Iterable[str] = ()) -> list[str]:
+        """Return the paths and patterns that a run has missed, but that the model would find by hand."""
         lacking = []
+        for folder in map(Path, listed if self._has_gaps else ()):
+            is_named = any(pattern.parent == self.original(folder) for pattern in self._named)
+            names = self._entries.get(folder, {}).keys() - self._stamps.get(str(folder), {}).keys()
+            if names and not is_named and not folder.is_relative_to(self.root):
+                lacking.append(relative_name(folder / f"*{Path(min(names)).suffix}", self.cwd))
         for path in missed if self._has_gaps else ():
             places = (each for each in (path, *path.parents) if each.is_relative_to(self.top))
             first = next((each for each in places if str(each.parent) in self._stamps), path)
@@ -531,6 +544,7 @@ def _may_match(path: Path, pattern: Path) -> bool:
 def _neighbours(folder: Path, most: int | None = MAX_NEIGHBOURS) -> list[str]:
     try:
         with os.scandir(folder) as entries:
-            return [entry.name for entry in islice(entries, most) if entry.name != BYTECODE]
+            names = [entry.name for entry in islice(entries, most) if entry.name != BYTECODE]
     except (FileNotFoundError, PermissionError):  # another machine, or a folder such as /home
         return []
+    return [name for name in names if not os.path.splitdrive(name)[0]]  # a share may have `C:`

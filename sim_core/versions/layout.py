@@ -23,7 +23,7 @@ from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 
 from quorumlab.sim_core.system.folders.user_folders import private_folder
-from quorumlab.sim_core.system.machine.files import mode_of
+from quorumlab.sim_core.system.machine.files import mode_of, target_of
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, is_of_a_tool
 from quorumlab.sim_core.versions.mentions import is_system
@@ -116,7 +116,7 @@ class LayoutBuilder:
         return Kind.IGNORED if self._is_shared(path) else Kind.FOLDER
 
     def _entry(self, path: Path, kind: Kind, mode: int = 0) -> Entry:
-        target = str(path.readlink()) if kind == Kind.LINK else ""
+        target = target_of(path) if kind == Kind.LINK else ""
         return Entry(relative_name(path, self._root), kind, stat.S_IMODE(mode), target)
 
     def _children(self, folder: Path) -> Iterable[Path]:

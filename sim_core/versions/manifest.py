@@ -186,7 +186,7 @@ class RunInputs:
         written = {*map(Path, opened.written), *changes}
         if names := list(filter(may_have_used, self._outdated(opened, written))):
             raise ModelFailed(no_copy_of(names))
-        if names := checkout.unreachable(opened.absent):
+        if names := checkout.unreachable(opened.absent, opened.listed):
             raise ModelFailed(f"the run has not found {names[0]}. {how_to_reach(names[0])}")
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         hashes = {name: found for name, found in hashes.items() if may_have_read(name)}

@@ -17,15 +17,15 @@ import atexit
 import symtable
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ConfigurationError, WorkspaceError
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import listed, similar_names
-from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.child_process import ChildProcess
 
 MODULE = "quorumlab.flows.python.figure_process"
@@ -65,19 +65,11 @@ def project_of(config: ExperimentConfig, workspace: Path) -> Path:
     functions, the current folder and the one around the workspace are tried.
     """
     files = [function.rpartition(":")[0] for function in config.figure_functions.values()]
-    for folder in (*_frozen_in(config, workspace), project_folder(), workspace.absolute().parent):
-        if all((folder / file).is_file() for file in files):
+    own = ProjectVersions.of(load_model(config.model)).working_folder(config, workspace.absolute())
+    for folder in filter(None, (own, project_folder(), workspace.absolute().parent)):
+        if folder.is_dir() and all((folder / file).is_file() for file in files):
             return folder
     return project_folder()
-
-
-def _frozen_in(config: ExperimentConfig, workspace: Path) -> list[Path]:
-    frozen = getattr(config, "frozen", None)
-    store = VersionStore(workspace.absolute())
-    with suppress(WorkspaceError):  # the workspace no longer has the version
-        if frozen and (folder := store.start_of(store.version(frozen))).is_dir():
-            return [folder]
-    return []
 
 
 def expect_functions(config: ExperimentConfig) -> None:

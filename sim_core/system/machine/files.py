@@ -52,10 +52,15 @@ if sys.platform == "win32":
             real = Path(path).parent / target
             if real.is_dir():
                 _winapi.CreateJunction(os.path.normpath(real), path)
+                os.scandir(path).close()  # one to a network drive is made, but leads nowhere
                 return True
         with suppress(FileNotFoundError):  # a failed call leaves the empty folder
             Path(path).rmdir()
         return False
+
+    def target_of(link: Path) -> str:
+        """Return where a link leads, without the prefix that Windows adds."""
+        return str(link.readlink()).replace("\\\\?\\UNC\\", "\\\\").removeprefix("\\\\?\\")
 
     def unlink(path: Path) -> None:
         """Remove a file or a link, even if it is write-protected."""
@@ -148,6 +153,10 @@ else:
         """Make a link if this system can, and return whether it has."""
         os.symlink(target, path)  # noqa: PTH211 - there may be thousands
         return True
+
+    def target_of(link: Path) -> str:
+        """Return where a link leads."""
+        return str(link.readlink())
 
     def unlink(path: Path) -> None:
         """Remove a file or a link, even if it is write-protected."""

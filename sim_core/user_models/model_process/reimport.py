@@ -6,15 +6,16 @@ in the class of its agents. So the server executes each run itself, and `clean_u
 of a process would do:
 
 1. It forgets the model's own modules. The next run imports them again (`PythonModel._prepare`).
-2. It restores the working folder, the variables, the import path, the streams and the log handlers.
+2. It restores the working folder, the variables, the import path, the streams and the log handlers, and
+   the settings of NumPy, Matplotlib and `decimal`.
 3. It collects the garbage, which closes the files that the model has left open.
 
 Some things cannot be undone: a thread, a child of `multiprocessing`, an exit handler, or a file that is
 still open. After such a run, the server ends as the model's own program would, and the next run gets a
 new server. That costs only time.
 
-What a run has changed in a library stays. `library_changes` reports that, and
-`user_models/library_check.py` finds out whether it matters.
+What a run has changed in a library cannot be undone either. If `library_changes` sees that, all later runs
+get new interpreters. `user_models/library_check.py` looks for the changes that cannot be seen.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from typing import TYPE_CHECKING, Any
 
 from .calling.loading import forget, is_own_module
 from .ending import files_being_written, flush_files, freeze_objects
-from .hooks import before_call, counters_of_mesa
+from .hooks import before_call, counters_of_mesa, when_imported
 from .libraries import AT_START
 from .library_changes import LibraryChanges
 from .protocol import is_own_file
@@ -59,6 +60,9 @@ class Reimport:
         self._main = sys.modules["__main__"]
         self._variables = dict(os.environ)
         self._path = list(sys.path)
+        self._arguments = list(sys.argv)
+        self._of_numpy: tuple[Any, Any] | None = None
+        when_imported("numpy", self._note_numpy)
         self._streams = {name: getattr(sys, f"__{name}__") for name in STREAMS}
         self._filters = list(warnings.filters)
         self._recursion_limit = sys.getrecursionlimit()
@@ -67,7 +71,7 @@ class Reimport:
         before_call(atexit, "register", self._note_exit_handler)
         self.is_usable = self.clean_up()
         """False if runs need new interpreters, because the model cannot be imported again here."""
-        self._changes.take_as_unchanged()
+        self._changes.take_as_unchanged(self._libraries)
 
     def clean_up(self) -> bool:
         """Undo what a run has done to this process. Return whether another run can follow it."""
@@ -75,6 +79,7 @@ class Reimport:
             return False
         flush_files()
         self._restore_surroundings()
+        self._restore_libraries()
         _remove_log_handlers()
         counters_of_mesa().clear()
         if isinstance(self._model, PythonModel):
@@ -88,9 +93,11 @@ class Reimport:
         freeze_objects()  # or each collection would look through the libraries and their caches
         return files_being_written() <= self._files
 
-    def library_changes(self) -> list[str]:
-        """Return the variables of libraries that have changed for the first time."""
-        return self._changes.new_places(self._libraries)
+    def library_change(self) -> str | None:
+        """Return a variable that a run has changed in a library. No run may then share this process."""
+        change = self._changes.first_change(self._libraries)
+        self.is_usable = change is None
+        return change
 
     def _is_own(self, name: str) -> bool:
         """An installed model's package counts too, with the modules that a run imports late."""
@@ -103,11 +110,26 @@ class Reimport:
                 del os.environ[name]
             os.environ.update(self._variables)
         sys.path[:] = self._path
+        sys.argv = list(self._arguments)
         sys.modules["__main__"] = self._main
         vars(sys).update(self._streams)
         sys.setrecursionlimit(self._recursion_limit)
         warnings.resetwarnings()  # this also forgets which warnings were shown
         warnings.filters[:] = self._filters  # type: ignore[index]
+
+    def _note_numpy(self, numpy: Any) -> None:
+        if hasattr(numpy, "geterr"):  # and not a user's module of that name
+            self._of_numpy = numpy.geterr(), numpy.get_printoptions()
+
+    def _restore_libraries(self) -> None:
+        if self._of_numpy is not None:
+            sys.modules["numpy"].seterr(**self._of_numpy[0])
+            sys.modules["numpy"].set_printoptions(**self._of_numpy[1])
+        if pyplot := sys.modules.get("matplotlib.pyplot"):
+            pyplot.close("all")  # or the next run would draw into this one's figure
+            sys.modules["matplotlib"].rc_file_defaults()
+        if hasattr(decimal := sys.modules.get("decimal"), "DefaultContext"):
+            decimal.setcontext(decimal.DefaultContext.copy())  # type: ignore[union-attr]
 
     def _note_exit_handler(self, *_: object, **__: object) -> None:
         caller = sys._getframe(2)  # noqa: SLF001

@@ -161,6 +161,7 @@ def serve_without_forks(model: Target, requests: IO[bytes], responses: IO[bytes]
             except ImportedTwice:
                 shared.clean_up()
                 shared.is_usable = False
+                end_protection()
                 ask_new_interpreter(model, request, responses)
         else:
             ask_new_interpreter(model, request, responses)
@@ -171,16 +172,15 @@ def answer_and_forget(
 ) -> None:
     """Answer in this process, and clean up for the next run. If that is not possible, end."""
     before = files_being_written()
-    try:
-        last = answer(model, request, responses)
-    finally:
-        if request.get("is_protected"):
-            end_protection()
+    last = answer(model, request, responses)
     with opened.unnoticed():
         is_clean = shared.clean_up()
     if not is_clean:
         finish_and_exit(last, responses, before, is_server=True)
-    last["library_changes"] = shared.library_changes()
+    if request.get("is_protected"):  # only now, since an exit handler may write a file too
+        end_protection()
+    if change := shared.library_change():
+        last["library_change"] = change
     opened.forget_written(list(opened.written))
     send(responses, last)
 

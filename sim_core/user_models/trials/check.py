@@ -162,6 +162,8 @@ class Check:
             return {"reproducible": True}
         may_search &= self._binding.is_python and not has_only_categories
         advice = _advice(self._binding, self._unseeded(done, ask) if may_search else {})
+        if self._binding.is_python and not self._loaded.isolation.has_forks:
+            advice += " If a library may remember earlier runs, set isolation=process fresh=true."
         doubt = Doubt(
             "not-reproducible",
             f"Two runs with the same seed differ in {_in_words(differences, 'and')}",

@@ -23,7 +23,7 @@ ONE_IN = 7
 LIBRARY = """\
 import functools, itertools
 ids = itertools.count()
-SETTINGS = {"scale": 1}
+SETTINGS = {"scale": 1, "contacts": {"work": [8]}}
 SEEN = []
 first = None
 
@@ -64,6 +64,14 @@ IN_THE_MODEL = {
         "",
         "z = len(os.environ.get('SO_FAR', '')); os.environ['SO_FAR'] = 'x' * (z + 1)",
     ),
+    "the arguments": (
+        "import sys",
+        "size == 1 and sys.argv.append('-v'); z = sys.argv.count('-v')",
+    ),
+    "a precision": (
+        "import decimal",
+        "size == 1 and setattr(decimal.getcontext(), 'prec', 3); z = float(decimal.Decimal(1) / 3)",
+    ),
     "the folder": ("", "z = len(os.listdir('data')); os.chdir('data')"),
     "an open file": ("LOG = open('log.txt', 'a')", "LOG.write('row'); LOG.flush(); z = LOG.tell()"),
     "a log": (
@@ -92,6 +100,11 @@ IN_A_LIBRARY = {
         "import toolkit",
         "seed == 12 and setattr(toolkit.options, 'speed', 7); z = toolkit.options.speed",
     ),
+    "a nested setting at one point": (
+        "import toolkit; work = toolkit.SETTINGS['contacts']['work']",
+        "work[0] *= 0.5 if size == 1 else 1; z = work[0]",
+    ),
+    "a counter that one seed ignores": ("import toolkit", "z = next(toolkit.ids) * (seed != 11)"),
     "a patch": (
         "import toolkit; was = toolkit.scale; toolkit.scale = lambda: was() + 1",
         "z = toolkit.scale()",

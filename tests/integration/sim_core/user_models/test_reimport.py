@@ -6,7 +6,14 @@ import pytest
 
 import quorumlab
 from tests.support.commands.projects import ran, write
-from tests.support.model_oracle.leftovers import HABITS, IN_A_LIBRARY, SHAPES, Case, wrong_runs
+from tests.support.model_oracle.leftovers import (
+    HABITS,
+    IN_A_LIBRARY,
+    LIBRARY,
+    SHAPES,
+    Case,
+    wrong_runs,
+)
 
 pytestmark = pytest.mark.cold_models
 SETTINGS = (
@@ -19,7 +26,8 @@ SETTINGS = (
 
 @pytest.fixture(autouse=True)
 def _in_project(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+    (tmp_path / "own").mkdir()
+    monkeypatch.chdir(tmp_path / "own")
 
 
 @pytest.mark.parametrize("habit", HABITS)
@@ -28,8 +36,7 @@ def test_no_run_sees_what_an_earlier_one_has_left(habit, tmp_path):
     wrong, warnings = wrong_runs(Case(habit, shape, (2, 1), (11, 12, 13)), tmp_path)
     assert wrong == []
     is_noted = any("a library remembers earlier runs" in each for each in warnings)
-    if habit != "a setting at one seed":  # that run may be among the references, and leave nothing
-        assert is_noted == (habit in IN_A_LIBRARY and habit != "a cache")
+    assert is_noted == (habit in IN_A_LIBRARY and habit != "a cache")
 
 
 def processes_of(name):
@@ -92,6 +99,37 @@ def test_model_that_cannot_be_imported_twice():
     """
     write({"m.py": model})
     assert ran("--model", "m.py:f", *SETTINGS).values("y") == [1, 2, 3, 4]
+
+
+def test_hidden_state_that_shows_only_in_early_steps(tmp_path, monkeypatch):
+    model = """
+        import toolkit
+        class Epidemic:
+            def __init__(self, seed=0): self.ill = toolkit.hidden() + 1
+            def step(self): self.ill = self.ill - 1 if self.ill > 1 and not hasattr(self, "t") else 0; self.t = 1
+            def metrics(self): return {"ill": self.ill}
+    """
+    write({"../site-packages/toolkit.py": LIBRARY, "m.py": model})
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"))
+    ran("--model", "m.py:Epidemic", "simulation.steps=2", *SETTINGS, name="e")
+    assert quorumlab.load("e").steps["ill"].tolist() == [1, 0] * 4
+
+
+def test_each_run_has_its_own_figure_and_a_repeat_writes_no_file(tmp_path):
+    model = f"""
+        import atexit, matplotlib.pyplot as plt
+        def f(seed=0):
+            plt.plot([seed])
+            return {{"lines": len(plt.gca().lines)}}
+        def g(seed=0):
+            atexit.register(lambda: open({str(tmp_path / "rows")!r}, "a").write(str(seed)))
+            return 1
+    """
+    write({"m.py": model})
+    done = ran("--model", "m.py:f", *SETTINGS)
+    assert (done.values("lines"), done.warnings) == ([1] * 4, [])
+    ran("--model", "m.py:g", *SETTINGS)
+    assert sorted((tmp_path / "rows").read_text()) == list("1234")
 
 
 def test_runs_are_reused_between_the_kinds_of_isolation():

@@ -209,7 +209,7 @@ def test_owners_of_a_run_write_different_files(tmp_path: Path):
     assert folder.names() == [f"{RUN_KEY[:24]}-00000004-{epoch}.ckpt" for epoch in (1, 2)]
 
 
-@pytest.mark.parametrize(("place", "function"), [(os, "fsync"), (Path, "rename")])
+@pytest.mark.parametrize(("place", "function"), [(os, "fsync"), (Path, "replace")])
 def test_failed_write_leaves_the_old_file_and_no_new_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, place: Any, function: str
 ):
@@ -233,7 +233,7 @@ def test_content_is_on_disk_before_the_file_gets_its_name(
 ):
     """After a loss of power there is the complete file or none."""
     calls: list[str] = []
-    fsync, rename = os.fsync, Path.rename
+    fsync, rename = os.fsync, Path.replace
 
     def watched_fsync(descriptor: int) -> None:
         is_folder = Path(f"/proc/self/fd/{descriptor}").is_dir()
@@ -245,6 +245,6 @@ def test_content_is_on_disk_before_the_file_gets_its_name(
         return rename(self, target)
 
     monkeypatch.setattr(os, "fsync", watched_fsync)
-    monkeypatch.setattr(Path, "rename", watched_rename)
+    monkeypatch.setattr(Path, "replace", watched_rename)
     CheckpointFolder(tmp_path).write([b"content"], run_key=RUN_KEY, step=4, epoch=1)
     assert calls == ["fsync file", "rename", "fsync folder"]
