@@ -168,7 +168,7 @@ def test_report_runs_only_its_own_scripts_and_loads_nothing(tmp_path: Path) -> N
     write_report(subject, pictures, page)
     text = page.read_text("utf-8")
     assert "&lt;script&gt;alert(1)" in text
-    assert "default-src 'none'; style-src 'sha256-" in unescape(text)
+    assert "default-src 'none'; img-src data:; style-src 'sha256-" in unescape(text)
     files = [picture.save(tmp_path)[0] for part in pictures.values() for picture in part]
     for file in (page, *files):
         text = re.sub(
