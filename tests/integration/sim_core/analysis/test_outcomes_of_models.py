@@ -119,7 +119,7 @@ def test_table_of_steps_gets_the_same_outcomes(plant):
     )
     (means,) = re.findall(rf"{ANSWER} (\(.*?\))", plant.said)
     said = call("compare", "workspace/steps.csv", columns=200).out
-    assert f"stock, averaged over the steps from 50 on, rises with parameters.gain {means}" in said
+    assert f"stock, averaged over the steps from 50 on, rises with gain {means}" in said
 
 
 @pytest.mark.usefixtures("plant")

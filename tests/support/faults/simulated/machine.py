@@ -346,7 +346,7 @@ class DiskPath:
         self.disk.files[self.name] = File(self.disk)
         return self.disk.files[self.name]
 
-    def rename(self, target: DiskPath) -> None:
+    def replace(self, target: DiskPath) -> None:
         self.disk.at("rename")
         if self.name not in self.disk.files:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
@@ -359,16 +359,6 @@ class DiskPath:
 
 class DiskSystem:
     """Stands for the module `os` where it synchronises files and folders."""
-
-    O_RDONLY = os.O_RDONLY
-
-    @staticmethod
-    def open(path: DiskPath, _: int) -> Disk:
-        return path.disk
-
-    @staticmethod
-    def close(_: Disk) -> None:
-        pass
 
     @staticmethod
     def fsync(opened: File | Disk) -> None:

@@ -116,7 +116,10 @@ class Simulator:
         }
         where = {
             tenacity.nap: {"time": clock},
-            checkpoints: {"os": DiskSystem},
+            checkpoints: {
+                "os": DiskSystem,
+                "sync_folder": lambda path: DiskSystem.fsync(path.disk),
+            },
             simulate: {
                 "queue": self.threads,
                 "SHARED_POLL_SECONDS": 5.0,  # a suspended owner is awaited for 1,000 s
