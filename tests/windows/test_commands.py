@@ -14,7 +14,6 @@ import time
 import zipfile
 from pathlib import Path
 
-import httpx
 import psutil
 import pytest
 
@@ -202,22 +201,20 @@ def test_what_windows_lacks_is_refused(setting):
 
 
 def test_form_runs_a_model_while_the_services_are_up():
+    from prefect.client.orchestration import SyncPrefectClient  # slow, and only this test needs it
+
     write({"m.py": "def f(a=1, seed=0): return {'y': 7 * a}"})
     command("init", "--model", "m.py:f")
     try:
         address = re.search(r"Prefect (http\S+)", command("up"))[1]
-        login = tuple(Path("workspace/prefect.password").read_text().strip().split(":"))
-        with httpx.Client(base_url=f"{address}/api", auth=login, timeout=60) as prefect:
-            deployments = prefect.post("/deployments/filter").json()
-            (form,) = (each["id"] for each in deployments if each["name"] == "f")
-            values_of_form = {"parameters": {"a": 3}}
-            started = prefect.post(f"/deployments/{form}/create_flow_run", json=values_of_form)
-            place = f"/flow_runs/{started.raise_for_status().json()['id']}"
-            ends = ("COMPLETED", "FAILED", "CRASHED")
-            wait_for(lambda: prefect.get(place).json()["state_type"] in ends, seconds=600)
-            state = prefect.get(place).json()["state"]
+        login = Path("workspace/prefect.password").read_text().strip()
+        with SyncPrefectClient(f"{address}/api", auth_string=login) as prefect:
+            (form,) = (each for each in prefect.read_deployments() if each.name == "f")
+            started = prefect.create_flow_run_from_deployment(form.id, parameters={"a": 3})
+            wait_for(lambda: prefect.read_flow_run(started.id).state.is_final(), seconds=600)
+            state = prefect.read_flow_run(started.id).state
     finally:
         command("down")
-    assert state["type"] == "COMPLETED", state["message"]
+    assert state.is_completed(), state.message
     (experiment,) = Path("workspace/experiments").iterdir()
     assert set(values(experiment.name, "y")) == {21}
