@@ -9,6 +9,7 @@ import csv
 import hashlib
 import json
 import math
+import os
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,12 +17,12 @@ from itertools import chain
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
-from quorumlab.sim_core.system.machine.paths import is_reserved
-
 if TYPE_CHECKING:
     from rich.text import Text
 
+IS_WINDOWS = os.name == "nt"  # `system` imports this package, so it cannot be asked
+DEVICE = re.compile(r"(con|prn|aux|nul|com\d|lpt\d) *(\..*)?", re.IGNORECASE)
+"""Windows takes these names for devices, with any suffix."""
 MAX_FILE_NAME = 100
 MAX_MLFLOW_NAME = 230
 """MLflow allows 250 characters. Prefixes and endings need the rest."""
@@ -74,7 +75,7 @@ def for_file(name: str, others: Iterable[str] = ()) -> str:
     ('curve_Sheep', 'a_b-feddf167')
     """
     is_plain = re.fullmatch(r"\w[\w .-]*", name) and len(name.encode()) <= MAX_FILE_NAME
-    is_plain = is_plain and not is_reserved(name)
+    is_plain = is_plain and not (IS_WINDOWS and DEVICE.fullmatch(name))
     if is_plain and not any(o != name and o.casefold() == name.casefold() for o in others):
         return name
     return _marked(re.sub(r"(?a)\W+", "_", name).strip("_")[:MAX_FILE_NAME] or "_", name)
@@ -87,7 +88,7 @@ def for_mlflow(name: str) -> str:
     ('km/h', 'P_wait_5_')
     """
     plain = re.sub(r"[^\w\-.: /]", "_", name)
-    if not IS_UNIX:  # there, MLflow refuses a colon
+    if IS_WINDOWS:  # there, MLflow refuses a colon
         plain = plain.replace(":", "_")
     if plain.startswith("..") or {"", ".", ".."} & set(plain.split("/")):
         plain = re.sub(r"[./]", "_", plain) or "_"

@@ -7,14 +7,11 @@ them always have `/`, which Windows understands too. A path becomes such a name 
 from __future__ import annotations
 
 import os
-import re
 import sys
 import sysconfig
 from pathlib import Path
 
 AnyPath = str | os.PathLike[str]
-DEVICE = re.compile(r"(con|prn|aux|nul|com\d|lpt\d) *(\..*)?", re.IGNORECASE)
-"""Windows takes these for devices, with any suffix."""
 
 
 def relative_name(path: AnyPath, start: AnyPath = ".") -> str:
@@ -44,8 +41,3 @@ def installed_program(name: str) -> Path:
     if sys.platform == "win32":
         return Path(sysconfig.get_path("scripts"), f"{name}.exe")
     return Path(sys.executable).with_name(name)
-
-
-def is_reserved(name: str) -> bool:
-    """Return whether this system keeps a file from having a name that consists of plain letters."""
-    return sys.platform == "win32" and DEVICE.fullmatch(name) is not None

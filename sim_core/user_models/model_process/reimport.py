@@ -24,7 +24,9 @@ import atexit
 import gc
 import os
 import sys
+import traceback
 import warnings
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .calling.loading import forget, is_own_module
@@ -66,12 +68,14 @@ class Reimport:
         self._streams = {name: getattr(sys, f"__{name}__") for name in STREAMS}
         self._filters = list(warnings.filters)
         self._recursion_limit = sys.getrecursionlimit()
+        self._sought_elsewhere: set[str] = set()
         self._changes = LibraryChanges(getattr(model, "module_name", ""))
         atexit._clear()  # noqa: SLF001 - as in a fork, they belong to no run
         before_call(atexit, "register", self._note_exit_handler)
         self.is_usable = self.clean_up()
         """False if runs need new interpreters, because the model cannot be imported again here."""
         self._changes.take_as_unchanged(self._libraries)
+        sys.meta_path.insert(0, self)
 
     def clean_up(self) -> bool:
         """Undo what a run has done to this process. Return whether another run can follow it."""
@@ -95,13 +99,28 @@ class Reimport:
 
     def library_change(self) -> str | None:
         """Return a variable that a run has changed in a library. No run may then share this process."""
-        change = self._changes.first_change(self._libraries)
+        imported = min(self._sought_elsewhere & self._libraries, default=None)
+        change = imported or self._changes.first_change(self._libraries)
         self.is_usable = change is None
         return change
+
+    def find_spec(self, name: str, *_: Any, **__: Any) -> None:
+        """Note what the model imports after it has changed its surroundings, which a library may remember."""
+        frames = traceback.walk_stack(sys._getframe())  # noqa: SLF001
+        is_of_model = any(is_own_file(frame.f_code.co_filename) for frame, _ in frames)
+        if is_of_model and name not in self._libraries and self._has_other_surroundings():
+            self._sought_elsewhere.add(name)
 
     def _is_own(self, name: str) -> bool:
         """An installed model's package counts too, with the modules that a run imports late."""
         return name in self._own or name.rpartition(".")[0] in self._own or is_own_module(name)
+
+    def _has_other_surroundings(self) -> bool:
+        try:
+            is_elsewhere = Path.cwd() != self._model.folder
+        except FileNotFoundError:  # the run has removed its folder
+            return True
+        return is_elsewhere or os.environ != self._variables or not {*sys.path} <= {*self._path}
 
     def _restore_surroundings(self) -> None:
         os.chdir(self._model.folder)

@@ -105,6 +105,10 @@ IN_A_LIBRARY = {
         "work[0] *= 0.5 if size == 1 else 1; z = work[0]",
     ),
     "a counter that one seed ignores": ("import toolkit", "z = next(toolkit.ids) * (seed != 11)"),
+    "a variable at its import": (
+        "",
+        "os.environ['PYTHONTZPATH'] = os.path.abspath('z' * size); import zoneinfo; z = zoneinfo.TZPATH[0].rpartition(os.sep)[2].count('z')",
+    ),
     "a patch": (
         "import toolkit; was = toolkit.scale; toolkit.scale = lambda: was() + 1",
         "z = toolkit.scale()",

@@ -62,3 +62,16 @@ def test_yaml_reads_back():
     text = escaping.yaml_text(values)
     assert yaml.safe_load(text) == values
     assert "'1e3': '1e3'" in text
+
+
+def test_names_that_windows_refuses(monkeypatch):
+    names = "aux", "Con.2", "auxin"
+    assert [escaping.for_file(name) for name in names] == list(names)
+    assert escaping.for_mlflow("a:b") == "a:b"
+    monkeypatch.setattr(escaping, "IS_WINDOWS", True)
+    assert [escaping.for_file(name).partition("-")[0] for name in names] == [
+        "aux",
+        "Con_2",
+        "auxin",
+    ]
+    assert (escaping.for_file("aux") != "aux", escaping.for_mlflow("a:b")) == (True, "a_b")
