@@ -77,7 +77,7 @@ class LateImports:
         self._judged: set[str] = set()
         self._withheld: set[str] = set()
         """The libraries that are left to the runs because of the project's source."""
-        self._project: _Project | None = None
+        self._project: Project | None = None
         self.may_fork = True
         """False once an import has left something in the server that runs must not share."""
 
@@ -113,7 +113,7 @@ class LateImports:
         if self._project is None:
             is_shared = (request["known"] or {}).get("is_shared") and not request["has_edits"]
             with opened.unnoticed():
-                self._project = _Project(is_import_shared=bool(is_shared))
+                self._project = Project(is_import_shared=bool(is_shared))
         if self._project.obstacle:
             parts = PARTS_OF_NUMPY if "numpy" in sys.modules else ()
             self._withheld.update(name for name, is_plain in noted if is_plain)
@@ -127,7 +127,7 @@ class LateImports:
             if is_wanted and self.may_fork and name not in sys.modules:
                 self._import(name, self._project)
 
-    def _import(self, name: str, project: _Project) -> None:
+    def _import(self, name: str, project: Project) -> None:
         is_known = is_well_known(name.partition(".")[0])
         if not is_known and (
             project.may_move or not forking.holds_in_fork(lambda: self._is_inert(name))
@@ -245,7 +245,7 @@ def _packages_asked_for() -> Iterator[set[str]]:
         builtins.__import__ = original
 
 
-class _Project:
+class Project:
     """What the source of the project says about imports."""
 
     def __init__(self, *, is_import_shared: bool) -> None:

@@ -26,12 +26,15 @@ import os
 import sys
 import traceback
 import warnings
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from . import opened
 from .calling.loading import forget, is_own_module
 from .ending import files_being_written, flush_files, freeze_objects
 from .hooks import before_call, counters_of_mesa, when_imported
+from .late_imports import PARTS_OF_NUMPY, Project
 from .libraries import AT_START
 from .library_changes import LibraryChanges
 from .protocol import is_own_file
@@ -105,11 +108,27 @@ class Reimport:
         return change
 
     def find_spec(self, name: str, *_: Any, **__: Any) -> None:
-        """Note what the model imports after it has changed its surroundings, which a library may remember."""
-        frames = traceback.walk_stack(sys._getframe())  # noqa: SLF001
-        is_of_model = any(is_own_file(frame.f_code.co_filename) for frame, _ in frames)
-        if is_of_model and name not in self._libraries and self._has_other_surroundings():
+        """Note a late import that could depend on the run, since the library may remember what it finds.
+
+        A later run may also set a variable and then expect to be the first to import the library. That
+        is told by the rule of `late_imports`.
+        """
+        frames = traceback.walk_stack(sys._getframe().f_back)  # noqa: SLF001
+        files = [f.f_code.co_filename for f, _ in frames if "importlib" not in f.f_code.co_filename]
+        if name in self._libraries or not any(map(is_own_file, files)):
+            return
+        is_direct = is_own_file(files[0]) and name not in PARTS_OF_NUMPY
+        if self._has_other_surroundings() or (is_direct and self._is_late_import(name)):
             self._sought_elsewhere.add(name)
+
+    def _is_late_import(self, name: str) -> bool:
+        """The model's own modules are imported in each run, and say nothing."""
+        return name not in self._own and self._may_set_variables
+
+    @cached_property
+    def _may_set_variables(self) -> bool:
+        with opened.unnoticed():
+            return bool(Project(is_import_shared=False).obstacle)
 
     def _is_own(self, name: str) -> bool:
         """An installed model's package counts too, with the modules that a run imports late."""

@@ -107,7 +107,7 @@ IN_A_LIBRARY = {
     "a counter that one seed ignores": ("import toolkit", "z = next(toolkit.ids) * (seed != 11)"),
     "a variable at its import": (
         "",
-        "os.environ['PYTHONTZPATH'] = os.path.abspath('z' * size); import zoneinfo; z = zoneinfo.TZPATH[0].rpartition(os.sep)[2].count('z')",
+        "size == 1 and os.environ.update(PYTHONTZPATH=os.path.abspath('zzz')); import zoneinfo; z = int('zzz' in str(zoneinfo.TZPATH))",
     ),
     "a patch": (
         "import toolkit; was = toolkit.scale; toolkit.scale = lambda: was() + 1",
