@@ -31,7 +31,9 @@ AGENTS = "quorumlab.mesa"
 """Stands for the source of `AnomalyModel`, the only part of quorumlab that is a library for models."""
 AGENTS_PACKAGES = ("sim_core.built_in.agents", "sim_core.models.anomaly")
 """Where that source is today, and where it was until 0.5.0, which the model's Python may have."""
-AT_START = {name for name in sys.modules if name.startswith("_") or name.endswith("customize")}
+AT_START = {
+    name for name in sys.modules if name.startswith(("_", "pywin32_")) or name.endswith("customize")
+}
 
 
 def copy() -> Values:
