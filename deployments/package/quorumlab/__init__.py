@@ -114,9 +114,7 @@ def __getattr__(name: str) -> Any:
     if not home.startswith("flows"):  # the nodes of a cluster do not get `flows`
         return getattr(import_module(f"quorumlab.{home}"), name)
     from quorumlab.flows.extras import explain_missing_extra
-    from quorumlab.sim_core.system.machine.operating_system import expect_unix
 
-    expect_unix(f"quorumlab.{name}")
     with explain_missing_extra(f"quorumlab.{name}"):
         return getattr(import_module(f"quorumlab.{home}"), name)
 
