@@ -281,7 +281,7 @@ class CheckpointFolder:
                 os.fsync(file.fileno())
             fault_point("checkpoint.rename")
             replace(temporary, path)
-            self._fsync_directory()
+            sync_folder(self.folder)
         except OSError as error:
             with suppress(OSError):
                 temporary.unlink()
@@ -295,10 +295,6 @@ class CheckpointFolder:
             Stored(path.name, offset, len(content), hashlib.sha256(content).hexdigest())
             for offset, content in zip(offsets, contents, strict=False)
         ]
-
-    def _fsync_directory(self) -> None:
-        """Return when the names of what was written would survive a loss of power."""
-        sync_folder(self.folder)
 
     def read(self, stored: Stored) -> bytes:
         """Return a checkpoint's bytes. The parts of a large one are checked, but stay in the file.

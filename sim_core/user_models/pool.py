@@ -64,7 +64,7 @@ def expect_next_version(settings: ExternalSettings) -> None:
     """Have the libraries of a Python model imported now, for the next `LoadedModel`."""
     location, _ = parts_of(settings.program) or ("", "")
     with suppress(QuorumlabError):  # the next round reports what is still wrong then
-        # Windows cannot fill a copy anew while a process works in it.
+        # Windows cannot refill a copy while a process works in it.
         if IS_UNIX and location.endswith(".py") and (key := key_of(settings)) not in SPARES:
             close_spares()
             store = VersionStore(settings.workspace)

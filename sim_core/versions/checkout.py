@@ -196,7 +196,7 @@ class Checkout:
     def note_written(self, paths: Iterable[str]) -> None:
         """Make sure that these files count as changed. On Windows, a write may leave a stamp as it was."""
         for path in () if IS_UNIX else map(Path, paths):
-            if path in self.first and path.is_file():
+            if path in self.first and path.is_file() and self.is_private(path):
                 os.utime(path, ns=(LONG_AGO_NS, time.time_ns()))
 
     def changes(self) -> list[Path]:

@@ -110,8 +110,8 @@ class Reimport:
     def find_spec(self, name: str, *_: Any, **__: Any) -> None:
         """Note a late import that could depend on the run, since the library may remember what it finds.
 
-        A later run may also set a variable and then expect to be the first to import the library. That
-        is told by the rule of `late_imports`.
+        A later run may also set a variable and then expect to be the first to import the library. The
+        rule of `late_imports` decides whether the project can do that.
         """
         frames = traceback.walk_stack(sys._getframe().f_back)  # noqa: SLF001
         files = [f.f_code.co_filename for f, _ in frames if "importlib" not in f.f_code.co_filename]

@@ -6,7 +6,7 @@
       burnt: [parameters.fires=3, "parameters.rain=1,2,3"]
 
 The settings `deer` and `fires` have one value in each part, so the part *determines* them. As factors they
-would answer a question that nobody has asked, with values such as "deer is (none)". The other settings take
+would answer a question that was not asked, with values such as "deer is (none)". The other settings take
 the same combinations in every part. So the factors of this study are `part` and `rain`.
 
 The determined settings stay if they say more than the names of the parts:
