@@ -5,6 +5,7 @@ import re
 import psutil
 import pytest
 
+from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models import slow_import
 from tests.support.commands.projects import attempt, ran, write
 
@@ -37,18 +38,33 @@ def test_a_function_is_swept_by_its_name():
     assert not any("default is a function" in warning for warning in done.warnings)
 
 
-def test_a_study_at_the_top_level_is_reported_once(monkeypatch):
+@pytest.fixture
+def _slow_paper(tmp_path_factory, monkeypatch):
+    """Write a model whose import lasts until the note is printed, so no test depends on the machine's speed."""
+    signal = tmp_path_factory.mktemp("note") / "printed"
+    monkeypatch.setenv("NOTE_SIGNAL", str(signal))
     monkeypatch.setattr(slow_import, "QUIET_SECONDS", 0.1)
+    monkeypatch.setattr(slow_import, "note_early", lambda text: (note_early(text), signal.touch()))
+    paper = """
+        import json, os, time
+        def trial(): return 1
+        end = time.monotonic() + 30
+        while time.monotonic() < end and not os.path.exists(os.environ["NOTE_SIGNAL"]):
+            time.sleep(0.05)
+    """
+    write({"paper.py": paper})
+
+
+@pytest.mark.usefixtures("_slow_paper")
+def test_a_study_at_the_top_level_is_reported_once(monkeypatch):
     monkeypatch.setattr(psutil.Process, "send_signal", lambda *_: pytest.fail("sent a signal"))
-    write({"paper.py": "import time\ndef trial(): return 1\ntime.sleep(1.5)\n"})
     said = ran("--model", "paper.py:trial", *ONE_RUN).said
     assert said.count("the model's file is still being imported") == 1
     assert 'if __name__ == "__main__":' in said
 
 
-def test_a_study_at_the_top_level_is_reported_if_workers_share_its_libraries(monkeypatch):
-    monkeypatch.setattr(slow_import, "QUIET_SECONDS", 0.1)
-    write({"paper.py": "import json, time\ndef trial(): return 1\ntime.sleep(1)\n"})
+@pytest.mark.usefixtures("_slow_paper")
+def test_a_study_at_the_top_level_is_reported_if_workers_share_its_libraries():
     workers = "executor=processes", "executor.num_cpus=2", "experiment.replicates=2"
     assert "still being imported" in ran("--model", "paper.py:trial", *workers).said
 
