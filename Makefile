@@ -61,6 +61,7 @@ setup-windows: setup-dev
 
 test-windows: setup-windows  ## run the tests for Windows under Wine (as root on Debian 12), or with ONLY=ci those of CI
 	@$(WINE_FOLDER)/run python -m pytest -c tests/windows/pytest.ini tests/windows -k "test_$(ONLY)" </dev/null
+	@[ -n "$(ONLY)" ] || PYTHONUTF8=1 $(WINE_FOLDER)/run python -m pytest -p tests.windows.not_for_windows -n 2 --dist loadfile tests/unit </dev/null
 	@[ -n "$(ONLY)" ] || $(WINE_FOLDER)/run python -m tests.support.model_oracle.leftovers 30 $(SEED) </dev/null
 
 test-share: setup-dev  ## run the quick nightly tests, and the few that COMMIT (the current one) draws

@@ -34,7 +34,7 @@ from tests.support.network.real_data import FOLDER, data_set
 from tests.support.services.postgres import HOW_TO_INSTALL, Postgres, find_programs, postgres_server
 
 # Background jobs ignore SIGINT, and nohup ignores SIGHUP. The programs under test must not inherit that.
-for number in (signal.SIGINT, signal.SIGHUP):
+for number in (signal.SIGINT, getattr(signal, "SIGHUP", signal.SIGINT)):
     if signal.getsignal(number) is signal.SIG_IGN:
         signal.signal(number, lambda *_: None)
 

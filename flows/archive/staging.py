@@ -77,7 +77,7 @@ def stage(
     warnings = [text for experiment in experiments for text in add_named_files(experiment, project)]
     project.add_all(choices.included)
     project.add_descriptions()
-    folders = {str(Path(file.name).parent) for file in files}  # runs expect to find them
+    folders = {Path(file.name).parent.as_posix() for file in files}  # runs expect to find them
     public = list(publishable(files, project, all_needs))
     outputs = {file.name for file in public}
 

@@ -86,4 +86,4 @@ def files_of(group: str) -> dict[str, Path]:
 def in_project(file: Path) -> str:
     """Return a file's path for messages. A path inside the project is made relative to it."""
     project = project_folder().resolve()
-    return str(file.relative_to(project) if file.is_relative_to(project) else file)
+    return file.relative_to(project).as_posix() if file.is_relative_to(project) else str(file)

@@ -46,6 +46,7 @@ from quorumlab.flows.python.imported.sources import (
 from quorumlab.sim_core.compat.modules import name_before_moves
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.machine.paths import with_slashes
 
 GUARD = 'if __name__ == "__main__":'
 AS_PARAMETERS = 'give values as parameters={"NAME": VALUE}'
@@ -82,7 +83,7 @@ def model_text(model: object) -> str | None:
     if model is None or isinstance(model, str):
         return model
     if isinstance(model, os.PathLike):
-        return os.fsdecode(model)
+        return with_slashes(os.fsdecode(model))
     _expect_function_or_class(model)
     module, name = _module_and_name_of(model)
     if not file_of(module).endswith(".py"):  # compiled, so there is no source to compare

@@ -335,7 +335,7 @@ def _make_room(folder: Path, hashes: dict[str, str]) -> None:
 
 
 def _record(folder: Path, hashes: Mapping[str, str]) -> None:
-    lines = (f"{content_hash(str(Path(name)))} {sha256}\n" for name, sha256 in hashes.items())
+    lines = (f"{content_hash(Path(name).as_posix())} {sha}\n" for name, sha in hashes.items())
     write_whole(folder / RECORD, "".join(lines))
 
 

@@ -54,7 +54,6 @@ from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.machine.files import (
     KEEPS_ACCESS_TIMES,
-    changed_ns,
     link_to,
     mode_of,
     read_at,
@@ -67,29 +66,21 @@ from quorumlab.sim_core.versions.copies import new_folder
 from quorumlab.sim_core.versions.fingerprints import fingerprint, reading, sha256_of
 from quorumlab.sim_core.versions.layout import BYTECODE
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.stamps import (
+    LONG_AGO_NS,
+    Stamp,
+    stamp_of,
+    stamped,
+    tree_of,
+    was_accessed,
+)
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 
 MAX_NEIGHBOURS = 5_000
 """Most entries of a folder above the project that `..` leads to."""
-LONG_AGO_NS = 10**18
-"""The time of change of folders and of access of files, so that a change shows on any clock."""
 CLOCK_TICK_NS = 20_000_000
 """A placed file is at least this old, so that a write in the same tick of the clock changes its time."""
-
-
-class Stamp(NamedTuple):
-    """What changes when an entry does."""
-
-    mode: int
-    inode: int
-    size: int
-    modified_ns: int
-    changed_ns: int
-
-
-def _stamped(found: os.stat_result) -> tuple[int, int, int, int, int]:
-    return mode_of(found), found.st_ino, found.st_size, found.st_mtime_ns, changed_ns(found)
 
 
 class Content(NamedTuple):
@@ -203,7 +194,7 @@ class Checkout:
         """Return the files, folders and links that were made or changed since the last `reset`."""
         touched = [] if self._is_as_placed() else list(self._touched(str(self.top)))
         self.was_untouched = not touched
-        return sorted(found for path in touched for found in _tree(path))
+        return sorted(found for path in touched for found in tree_of(path))
 
     def is_unread(self, path: Path) -> bool:
         """Return whether no program has read a file of the copy. Ask before you read it."""
@@ -211,7 +202,7 @@ class Checkout:
 
     def read_files(self) -> frozenset[str]:
         """Return the covered files that a run has read in this copy, as far as access times tell."""
-        if read := [path for path in self._unread if _was_accessed(path)]:
+        if read := [path for path in self._unread if was_accessed(path)]:
             self._read |= {self._unread.pop(path) for path in read}
         return self._read
 
@@ -464,7 +455,7 @@ class Checkout:
                 if not name or not (stat.S_ISLNK(stamp.mode) or stat.S_ISDIR(stamp.mode))
             ]
         try:
-            return all(_stamped(os.lstat(path)) == stamp for path, stamp in self._watched)
+            return all(stamped(os.lstat(path)) == stamp for path, stamp in self._watched)
         except OSError:
             return False
 
@@ -503,32 +494,6 @@ def outdated(version: Version, root: Path, skipped: Iterable[Path] = ()) -> list
     return [
         n for n, was in hashed.items() if root / n not in others and fingerprint(root / n) != was
     ]
-
-
-def stamp_of(path: str | Path) -> Stamp | None:
-    """Return the stamp of an entry, or None if there is none."""
-    try:
-        found = os.lstat(path)
-    except (FileNotFoundError, NotADirectoryError):
-        return None
-    return Stamp(*_stamped(found))
-
-
-def _was_accessed(path: str) -> bool:
-    try:
-        return os.lstat(path).st_atime_ns != LONG_AGO_NS
-    except OSError:  # the run has removed it, or locked its folder
-        return True
-
-
-def _tree(path: Path) -> Iterator[Path]:
-    """Yield a path and all below it, if it exists."""
-    if (stamp := stamp_of(path)) is not None and path.name != BYTECODE:
-        yield path
-        if stat.S_ISDIR(stamp.mode):
-            path.chmod(stamp.mode | 0o700)
-            for inner in path.iterdir():
-                yield from _tree(inner)
 
 
 def _may_match(path: Path, pattern: Path) -> bool:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from quorumlab.sim_core.model_interface.outputs import Output, Outputs
-from quorumlab.sim_core.versions.checkout import stamp_of
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.stamps import stamp_of
 
 JOURNALS = ("-wal", "-journal", ".wal")
 """What SQLite and DuckDB add to the name of a database for changes that are not yet in it."""

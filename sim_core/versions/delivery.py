@@ -45,7 +45,6 @@ from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, Output, 
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.files import reason_for, sync_file
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.databases import database_of, is_open_database, unclosed_databases
 from quorumlab.sim_core.versions.fingerprints import fingerprint, sha256_of
 from quorumlab.sim_core.versions.mentions import absolute
@@ -59,6 +58,7 @@ from quorumlab.sim_core.versions.placing import (
     replacing,
     sha256_after,
 )
+from quorumlab.sim_core.versions.stamps import Stamp, stamp_of
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.written import ANY_CONTENT, LINK, SETTLED, WrittenFiles
 

@@ -40,7 +40,7 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.versions.checkout import Checkout, outdated, stamp_of
+from quorumlab.sim_core.versions.checkout import Checkout, outdated
 from quorumlab.sim_core.versions.fingerprints import (
     MAX_FILES,
     MISSING,
@@ -49,6 +49,7 @@ from quorumlab.sim_core.versions.fingerprints import (
     fingerprint,
 )
 from quorumlab.sim_core.versions.mentions import absolute, existing, is_system, words_in
+from quorumlab.sim_core.versions.stamps import stamp_of
 from quorumlab.sim_core.versions.store import SHIPPED
 from quorumlab.sim_core.versions.version import Version
 from quorumlab.sim_core.versions.written import ANY_CONTENT, WrittenFiles

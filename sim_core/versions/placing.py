@@ -24,9 +24,9 @@ from quorumlab.sim_core.model_interface.outputs import Output
 from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.files import NO_FOLLOW, copy_owner, replace, sync_file
-from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, sha256_of_part
 from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.stamps import Stamp, stamp_of
 
 NUMBER = re.compile(rb'(^|[,;\t])[ "]*-?\d')
 """A cell that begins with a number."""

@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from contextvars import ContextVar
+from io import TextIOWrapper
 from logging.handlers import RotatingFileHandler, WatchedFileHandler
 from pathlib import Path
 from types import MappingProxyType
@@ -23,6 +24,7 @@ from quorumlab.sim_core.config import LoggingConfig
 from quorumlab.sim_core.runs.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.system.machine.files import open_removable
 from quorumlab.tasks.monitoring.callers_logging import ROOT, also_logging_to
 
 Log = logging.Logger | logging.LoggerAdapter[logging.Logger]
@@ -89,6 +91,11 @@ class LogFile(RotatingFileHandler, WatchedFileHandler):
     """A log file shared by several processes. Each process reopens the file after a rotation."""
 
     dev = ino = -1
+
+    def _open(self) -> TextIOWrapper:
+        """Open the file so that the driver can rename it, also on Windows."""
+        # A logging handler closes its own stream.
+        return open(self.baseFilename, "a", encoding=self.encoding, opener=open_removable)
 
     def emit(self, record: logging.LogRecord) -> None:
         """Append a record. A failure does not stop the experiment."""

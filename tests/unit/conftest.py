@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import socket
 import subprocess
+import sys
 from collections.abc import Iterator
 from multiprocessing.process import BaseProcess
 from pathlib import Path
@@ -29,14 +30,15 @@ def _guard(patch: pytest.MonkeyPatch) -> None:
         start(self, args, *more, **options)
 
     def bind_locally(self: socket.socket, address: Any) -> None:
-        if self.family in (socket.AF_INET, socket.AF_INET6):
+        is_pair = sys._getframe(1).f_code.co_name.endswith("socketpair")  # as Windows makes one
+        if self.family in (socket.AF_INET, socket.AF_INET6) and not is_pair:
             _refuse(address)
         bind(self, address)
 
     patch.setattr(subprocess.Popen, "__init__", start_allowed)
     patch.setattr(socket.socket, "bind", bind_locally)
     patch.setattr(BaseProcess, "start", _refuse)
-    for name in ("fork", "system"):
+    for name in {"fork", "system"} & set(dir(os)):
         patch.setattr(os, name, _refuse)
 
 

@@ -76,9 +76,10 @@ if [ ! -x "$top/tools/bin/uv" ]; then # pip cannot install for another system fr
     .venv/bin/python -m venv "$top/tools"
     "$top/tools/bin/pip" install --quiet uv
 fi
-if ! cmp --silent requirements.lock "$top/installed.lock"; then
+if ! cat requirements.lock requirements-dev.lock | cmp --silent - "$top/installed.lock"; then
     install --requirement requirements.lock
-    install pytest
-    cp requirements.lock "$top/installed.lock"
+    # shellcheck disable=SC2046 # one word for each package
+    install $(grep -oE '^(hypothesis|ipython|pypdf|pytest|pytest-timeout|pytest-xdist|rtree|statsmodels)==[^ ]+' requirements-dev.lock)
+    cat requirements.lock requirements-dev.lock >"$top/installed.lock"
 fi
 install --no-deps --reinstall .

@@ -36,6 +36,9 @@ if sys.platform == "win32":
     """The length from which Windows refuses a folder by default."""
     SHARE_ALL = 7
     CREATE_NEW = 1
+    OPEN_ALWAYS = 4
+    APPEND_ONLY = 0x100084
+    """The rights to append, to read attributes and to wait. Each write then goes to the end, as a whole."""
 
     def mode_of(status: os.stat_result) -> int:
         """Return the mode in a result of `os.lstat`. A junction counts as a link."""
@@ -82,10 +85,13 @@ if sys.platform == "win32":
                 return
 
     def open_removable(path: str | Path, flags: int) -> int:
-        """Open a file so that it can be deleted while it is open. This is an `opener` for `open`."""
+        """Open a file so that it can be deleted or renamed meanwhile. This is an `opener` for `open`."""
         is_read_only = not flags & (os.O_WRONLY | os.O_RDWR)
         access = _winapi.GENERIC_READ | (0 if is_read_only else _winapi.GENERIC_WRITE)
         creation = CREATE_NEW if flags & os.O_EXCL else _winapi.OPEN_EXISTING
+        if flags & os.O_APPEND:
+            access = APPEND_ONLY
+            creation = OPEN_ALWAYS
         handle = _winapi.CreateFile(str(path), access, SHARE_ALL, 0, creation, 0, 0)
         return msvcrt.open_osfhandle(handle, os.O_NOINHERIT)
 
@@ -167,7 +173,7 @@ else:
         source.replace(target)
 
     def open_removable(path: str | Path, flags: int) -> int:
-        """Open a file so that it can be deleted while it is open. This is an `opener` for `open`."""
+        """Open a file so that it can be deleted or renamed meanwhile. This is an `opener` for `open`."""
         return os.open(path, flags, 0o666)
 
     def new_log_file() -> tuple[int, int]:

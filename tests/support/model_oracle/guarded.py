@@ -227,6 +227,10 @@ def numbers_by_hand(text, project):
     return json.loads(done.stdout)
 
 
+def _named_as_state(said):
+    return set(re.findall(r"v\d+", " ".join(re.findall(LEFT_STATE, " ".join(said.split())))))
+
+
 def differences(seed, project):
     """Return how the runs of a seed's script differ from its own loop."""
     text, may_be_refused, may_warn = script_of(seed)
@@ -242,7 +246,7 @@ def differences(seed, project):
         (project / name).write_text(content)
         os.utime(project / name, (1e9, 1e9))  # as if it was written before this process began
     by_hand = numbers_by_hand(text.replace(PILOT, "pass"), project)
-    found, warnings = [], io.StringIO()
+    found, warned, warnings = [], [], io.StringIO()
 
     def sweep(model):
         steps = STEPS if isinstance(model, type) else None
@@ -250,6 +254,7 @@ def differences(seed, project):
             *QUICK, model=model, parameters={"size": SIZES, "seed": SEEDS}, steps=steps
         )
         found.append(done.runs.to_dict("records"))
+        warned.append(_named_as_state(warnings.getvalue()))
 
     linecache.checkcache()
     with (
@@ -269,16 +274,15 @@ def differences(seed, project):
     said = " ".join(warnings.getvalue().split())
     if may_be_refused and "The runs import" in said:
         return []  # it has said that the runs may miss a change
-    named = set(re.findall(r"v\d+", " ".join(re.findall(LEFT_STATE, said))))
-    if named and not may_warn:
+    if _named_as_state(said) and not may_warn:
         return [Difference("needless warning", f"{said}\n{text}")]
-    # What a warning names is as the pilot call has left it.
+    # From the sweep that warns of a variable onwards, it is as the pilot call has left it.
     after_pilot = numbers_by_hand(text, project) if PILOT in text else by_hand
     return [
         Difference(
             "other values than the script's", f"{name} is {run.get(name)}, by hand {number}\n{text}"
         )
-        for sweeps in zip(by_hand, after_pilot, found, strict=not may_be_refused)
+        for *sweeps, named in zip(by_hand, after_pilot, found, warned, strict=not may_be_refused)
         for numbers, piloted, run in zip(*sweeps, strict=True)
         for name, number in numbers.items()
         if run.get(name) != (piloted[name] if name in named else number)

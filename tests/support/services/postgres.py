@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import pwd
 import shutil
 import subprocess
 import tempfile
@@ -12,6 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import psycopg
 from sqlalchemy import Engine, create_engine, select
@@ -22,6 +22,9 @@ from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.rows import insert_rows
 from quorumlab.sim_core.ledger.tables import BLOCKS, all_tables
 from tests.support.services.ports import free_port
+
+if TYPE_CHECKING:
+    import pwd
 
 PROGRAMS = ("initdb", "pg_ctl")
 HOW_TO_INSTALL = "PostgreSQL is not installed (Debian: apt-get install postgresql)"
@@ -119,6 +122,8 @@ def server_owner() -> pwd.struct_passwd | None:
     """Return the user to run the server as if the tests run as root, which PostgreSQL refuses."""
     if os.geteuid() != 0:
         return None
+    import pwd  # Windows lacks it, and imports this module with conftest.py
+
     users = {user.pw_name: user for user in pwd.getpwall()}
     return users.get("postgres") or users["nobody"]
 

@@ -8,6 +8,7 @@ import socketserver
 import tempfile
 import threading
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import certifi
@@ -67,10 +68,10 @@ def refusing_proxy():
 @contextmanager
 def _one_certificate():
     """Each HTTP client loads all trusted certificates for each proxy, which takes 0.1 s. None is needed."""
-    with tempfile.NamedTemporaryFile("w", suffix=".pem") as file:
+    with tempfile.TemporaryDirectory() as folder:
         first, end, _ = certifi.contents().partition("-----END CERTIFICATE-----")
-        print(first + end, file=file, flush=True)
-        yield file.name
+        Path(folder, "one.pem").write_text(f"{first}{end}\n")
+        yield str(Path(folder, "one.pem"))
 
 
 def proxy_variables():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -62,7 +63,7 @@ def test_without_a_token_nothing_is_asked(tmp_path: Path, monkeypatch: pytest.Mo
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("RAY_AUTH_TOKEN_PATH", str(tmp_path / "token"))
     cluster = ("executor=ray_cluster", "executor.min_nodes=1", "executor.address=127.0.0.1:9")
-    with pytest.raises(UserError, match=str(tmp_path / "token")):
+    with pytest.raises(UserError, match=re.escape(str(tmp_path / "token"))):
         run_inline(tmp_path, *cluster)
 
 

@@ -17,7 +17,7 @@ from tests.support.services.refusing_proxy import VARIABLES
 def _inherited(monkeypatch: pytest.MonkeyPatch) -> None:
     """Restore what a test changes."""
     for name in VARIABLES:
-        monkeypatch.delenv(name)
+        monkeypatch.delenv(name, raising=False)  # on Windows, its twin in capitals has gone with it
     for name in ("no_proxy", "NO_PROXY", "HTTP_PROXY", "ALL_PROXY", "SSL_CERT_FILE"):
         monkeypatch.setenv(name, "")
 

@@ -25,7 +25,7 @@ def file(tmp_path: Path) -> Path:
 
 def test_file_that_was_changed_or_deleted_is_made_again(tmp_path: Path, file: Path) -> None:
     status = file.stat()
-    os.utime(file, ns=(status.st_atime_ns, status.st_mtime_ns + 1))
+    os.utime(file, ns=(status.st_atime_ns, status.st_mtime_ns + 100))
     assert not GeneratedFiles(tmp_path, "origin").are_current()
     file.unlink()
     assert not GeneratedFiles(tmp_path, "origin").are_current()

@@ -112,7 +112,7 @@ def after_advice(model, match):
         model_text(model)
     names = {}
     exec(re.search(r"`(.*?)`", str(refusal.value))[1], names)
-    assert model_text(names["f"]) == f"{Path.cwd()}/herd.py:f"
+    assert model_text(names["f"]) == str(Path.cwd() / "herd.py:f")
     return names["f"]
 
 
@@ -125,14 +125,14 @@ def test_calls_by_hand_and_comments_change_nothing(tmp_path, name):
     model = getattr(imported(), name)
     model()
     write("herd.py", "# a comment\n" + MODEL)
-    assert model_text(model) == f"{tmp_path}/herd.py:{name}"
+    assert model_text(model) == str(tmp_path / f"herd.py:{name}")
 
 
 def test_package_is_named_by_its_file_and_a_library_by_its_module(tmp_path):
     write("farm/aid.py", HELPER)
     write("farm/herd.py", "from . import aid\ndef f(): return aid.GAIN")
     herd = importlib.import_module("farm.herd")
-    assert model_text(herd.f) == f"{tmp_path}/farm/herd.py:f"
+    assert model_text(herd.f) == str(tmp_path / "farm/herd.py:f")
     assert model_text(importlib.import_module("textwrap").fill) == "textwrap:fill"
     herd.aid.GAIN = 2
     with pytest.raises(ConfigurationError, match="GAIN is 2 in memory, but 1 in the file"):

@@ -61,7 +61,7 @@ def expect(row, figures):
         ("cv_results.csv", CLEAN, r"is better.*folds overlap.*p = \.0001"),
         ("cv_results.csv --point param_C --metric mean_test_score", CLEAN, "folds overlap"),
         ("blocks.csv --point method --seed dataset,seed", CLEAN, "6 pairs"),
-        ("blocks.csv", CLEAN, "--seed seed,dataset"),
+        ("blocks.csv", CLEAN, "--seed '?seed,dataset"),
         (f"mlflow_runs.csv {KEYS}", CLEAN, "left out: 1 FAILED run"),
         (
             f"mlflow_killed.csv {KEYS}",

@@ -2,7 +2,6 @@
 
 import json
 import re
-import shlex
 from pathlib import Path
 
 import numpy as np
@@ -10,6 +9,7 @@ import pandas as pd
 import pytest
 from scipy import stats
 
+from quorumlab.sim_core.system.machine import shell
 from tests.support.commands.inline import call
 
 FILES = Path(__file__).with_name("simulations")
@@ -32,7 +32,7 @@ def choices(*words):
     done = call("compare", *map(str, words))
     assert (done.code, done.out) == (2, "")
     found = re.findall(r"  (.+):\n    quorumlab compare (.+)", done.err)
-    return {condition: shlex.split(command) for condition, command in found}
+    return {condition: shell.split(command) for condition, command in found}
 
 
 def welch(means, point, baseline):

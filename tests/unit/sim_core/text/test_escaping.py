@@ -66,6 +66,7 @@ def test_yaml_reads_back():
 
 def test_names_that_windows_refuses(monkeypatch):
     names = "aux", "Con.2", "auxin"
+    monkeypatch.setattr(escaping, "IS_WINDOWS", False)
     assert [escaping.for_file(name) for name in names] == list(names)
     assert escaping.for_mlflow("a:b") == "a:b"
     monkeypatch.setattr(escaping, "IS_WINDOWS", True)

@@ -30,7 +30,9 @@ def delete(workspace):
 
 def contents(folder):
     return {
-        str(p.relative_to(folder)): p.read_bytes() for p in folder.rglob("[!.]*") if p.is_file()
+        p.relative_to(folder).as_posix(): p.read_bytes()
+        for p in folder.rglob("[!.]*")
+        if p.is_file()
     }
 
 

@@ -51,6 +51,6 @@ def test_file_that_another_program_has_formatted_is_read_at_once(tmp_path, inden
 
 
 def test_file_that_breaks_off_is_no_json(tmp_path):
-    (tmp_path / "a.json").write_text(json.dumps(summary_of(9), indent=2)[:400])
+    (tmp_path / "a.json").write_text(json.dumps(summary_of(9), indent=2)[:400], newline="\n")
     with pytest.raises(ValueError, match="has no end"), reading_json(tmp_path / "a.json", "runs"):
         pass

@@ -212,7 +212,7 @@ def test_added_and_edited_files_outlast_retention_rewriting_and_deletion(folder:
     clean(folder)
     assert not (place / "steps.parquet").exists()
     done = call("resume", "small", "--workspace", str(folder), columns=400)
-    assert f"Yours is now {place}/runs.edited.parquet" in done.out + done.err
+    assert f"Yours is now {place}{os.sep}runs.edited.parquet" in done.out + done.err
     mine["runs.edited.parquet"] = mine.pop("runs.parquet")
     said = clean(folder, "small", "--yes")
     assert f"kept in {place}, as you added or edited them: {', '.join(sorted(mine))}" in said

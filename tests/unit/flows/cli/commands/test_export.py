@@ -32,7 +32,7 @@ def test_tables_hold_what_the_ledger_holds(finished: Path, tmp_path: Path) -> No
     assert str(finished) not in described
 
     manifest = json.loads((target / "manifest.json").read_text())["files"]
-    files = {str(p.relative_to(target)) for p in target.rglob("*.*")} - {"manifest.json"}
+    files = {p.relative_to(target).as_posix() for p in target.rglob("*.*")} - {"manifest.json"}
     assert set(manifest) == files
     for name, digest in manifest.items():
         assert hashlib.sha256((target / name).read_bytes()).hexdigest() == digest

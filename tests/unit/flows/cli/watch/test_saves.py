@@ -24,7 +24,7 @@ def test_renaming_counts_even_with_the_same_size_and_time(saves, tmp_path):
     new.write_text("2")
     os.utime(new, ns=(0, file.stat().st_mtime_ns))
     assert saves.saved() == []
-    new.rename(file)
+    new.replace(file)
     assert saves.wait() == [file]
     saves.begin()
     assert saves.saved() == []

@@ -25,7 +25,7 @@ def test_workspace_is_made_if_it_is_missing_and_exists_once_it_has_a_ledger(tmp_
 
 def test_workspace_that_cannot_be_written_is_refused(tmp_path: Path):
     (tmp_path / "file").write_text("no folder")
-    with pytest.raises(WorkspaceError, match="file/below"):
+    with pytest.raises(WorkspaceError, match=r"file.below"):
         open_workspace(tmp_path / "file" / "below")
 
 

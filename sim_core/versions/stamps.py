@@ -1,0 +1,57 @@
+"""Tell from its status whether an entry of a private copy has been changed or read (`checkout.py`)."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from quorumlab.sim_core.system.machine.files import changed_ns, mode_of
+from quorumlab.sim_core.versions.layout import BYTECODE
+
+LONG_AGO_NS = 10**18
+"""The time of change of folders and of access of files, so that a change shows on any clock."""
+
+
+class Stamp(NamedTuple):
+    """What changes when an entry does."""
+
+    mode: int
+    inode: int
+    size: int
+    modified_ns: int
+    changed_ns: int
+
+
+def stamped(found: os.stat_result) -> tuple[int, int, int, int, int]:
+    """Return the fields of a `Stamp`. A plain tuple is quicker to make, and equals it."""
+    return mode_of(found), found.st_ino, found.st_size, found.st_mtime_ns, changed_ns(found)
+
+
+def stamp_of(path: str | Path) -> Stamp | None:
+    """Return the stamp of an entry, or None if there is none."""
+    try:
+        found = os.lstat(path)
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    return Stamp(*stamped(found))
+
+
+def was_accessed(path: str) -> bool:
+    """Return whether a file has been read since it was placed."""
+    try:
+        return os.lstat(path).st_atime_ns != LONG_AGO_NS
+    except OSError:  # the run has removed it, or locked its folder
+        return True
+
+
+def tree_of(path: Path) -> Iterator[Path]:
+    """Yield a path and all below it, if it exists."""
+    if (stamp := stamp_of(path)) is not None and path.name != BYTECODE:
+        yield path
+        if stat.S_ISDIR(stamp.mode):
+            path.chmod(stamp.mode | 0o700)
+            for inner in path.iterdir():
+                yield from tree_of(inner)
