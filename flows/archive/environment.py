@@ -30,6 +30,7 @@ from packaging.utils import canonicalize_name
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.system.machine.paths import python_in
 from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.cluster import RELEASE
 from quorumlab.sim_core.user_models.frozen import executable_of
@@ -40,7 +41,7 @@ from quorumlab.sim_core.versions.store import VersionStore, hold, version_of
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.tasks.history.growth import DECISIVE_PACKAGES
 
-PYTHON = ".venv/bin/python"
+PYTHON = python_in(Path(".venv")).as_posix()
 PIN = re.compile(r"[A-Za-z0-9][\w.-]*==[\w.!+]+")
 LIST_PACKAGES = """
 import json, platform

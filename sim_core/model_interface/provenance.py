@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from pathlib import Path
+from pathlib import Path, PureWindowsPath
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.model_interface.capabilities import Capability
 from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.system.machine.paths import is_from_the_top
 from quorumlab.sim_core.text.doubts import Doubt
 
 Stored = Mapping[str, Any]
@@ -29,8 +30,8 @@ class Source(NamedTuple):
     def title(self) -> str:
         """The name of the code, without the folder of its file."""
         return (
-            self.name.rpartition("/")[2]
-            if self.name.startswith("/") and ".py:" in self.name
+            PureWindowsPath(self.name).name
+            if is_from_the_top(self.name) and ".py:" in self.name
             else self.name
         )
 

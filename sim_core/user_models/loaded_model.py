@@ -31,7 +31,7 @@ from functools import cached_property, partial
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.system.machine.paths import is_path, relative_name
+from quorumlab.sim_core.system.machine.paths import as_local, is_path, relative_name
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
@@ -439,7 +439,7 @@ class LoadedModel:
         parts = parts_of(self.program)
         if parts is None or not parts[0].endswith(".py"):
             return self.program
-        file = absolute(parts[0], version.start)
+        file = absolute(str(as_local(parts[0])), version.start)
         if not file.is_relative_to(version.root):
             file = file.parent.resolve() / file.name
         return f"{self.checkout.path_of(file)}:{parts[1]}"

@@ -76,6 +76,9 @@ DEFAULTS = {"MPLBACKEND": "Agg"} | ({} if IS_UNIX else {"PYTHONIOENCODING": "utf
 must take any character, as it does in a console of Windows."""
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
+OTHER_PYTHON = (
+    "If it has moved, repeat the command `quorumlab run` with --python, which keeps finished runs"
+)
 MIB = 2**20
 MAX_OUTPUT_BYTES = 4 * MAX_BYTES
 """Size of a run's printed output at which the older part is dropped."""
@@ -136,7 +139,9 @@ class ModelProcess:
                     ends_with_parent=True,
                 )
         except OSError as error:
-            raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
+            raise ModelFailed(
+                f"python={python} failed to start: {error.strerror}. {OTHER_PYTHON}"
+            ) from error
         assert self._process.stdout is not None
         copy = str(own_folder.parent)
         self.stack = partial(stack_below, self._process.pid, position / STACK, copy)

@@ -23,6 +23,7 @@ from pydantic import (
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Texts
+from quorumlab.sim_core.system.machine.paths import as_local
 from quorumlab.sim_core.text.infinity import has_nan
 from quorumlab.sim_core.user_models.binding import STOP_WHEN, Binding
 from quorumlab.sim_core.user_models.intervention import checked_section
@@ -219,10 +220,12 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
 
 @lru_cache
 def name_of(program: str) -> str:
-    """Return a model's name without its directory.
+    r"""Return a model's name without its directory, which may be one of another system.
 
     >>> name_of("models/wolves.py:WolfSheep")
     'wolves.py:WolfSheep'
+    >>> name_of(r"C:\models\wolves.py:WolfSheep")
+    'wolves.py:WolfSheep'
     """
     parts = parts_of(program)
-    return program if parts is None else f"{Path(parts[0]).name}:{parts[1]}"
+    return program if parts is None else f"{as_local(parts[0]).name}:{parts[1]}"

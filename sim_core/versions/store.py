@@ -22,6 +22,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine.paths import is_from_the_top
 from quorumlab.sim_core.versions.version import Version, differences
 
 SHIPPED = "QUORUMLAB_VERSIONS"
@@ -60,7 +61,7 @@ class VersionStore:
             found = Version.model_validate(json.loads(self._read(name)))
         except ValueError as error:
             raise self._damage(name) from error
-        return found if found.root.is_absolute() else found.anchored(self.workspace)
+        return found.localised() if is_from_the_top(found.root) else found.anchored(self.workspace)
 
     def content(self, sha256: str) -> bytes:
         """Return the content of a copied file.

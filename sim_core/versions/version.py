@@ -22,7 +22,7 @@ from pydantic import AfterValidator, Field, PlainSerializer
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.schema import Added, Frozen, dump_for_key
-from quorumlab.sim_core.system.machine.paths import with_slashes
+from quorumlab.sim_core.system.machine.paths import as_local, with_slashes
 from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES, is_of_a_tool
 
 
@@ -119,7 +119,15 @@ class Version(Frozen):
         """Return an archive's version, whose paths are relative, for the project around a workspace."""
         start = workspace.parent
         places = {"root": Path(os.path.normpath(start / self.root)), "start": start}
-        found = self.model_copy(update=places | {"workspace": workspace})
+        return self._with_places(places | {"workspace": workspace})
+
+    def localised(self) -> Version:
+        """Return a version that may have been made on another system, with paths of this one."""
+        places = {name: as_local(getattr(self, name)) for name in ("root", "start", "workspace")}
+        return self if places["root"] == self.root else self._with_places(places)
+
+    def _with_places(self, places: Mapping[str, Path]) -> Version:
+        found = self.model_copy(update=places)
         vars(found)["id"] = self.id  # it is still the same record
         return found
 

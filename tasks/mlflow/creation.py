@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
-from urllib.parse import unquote, urlsplit
+from urllib.parse import urlsplit
 
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 
@@ -94,5 +94,7 @@ def add_texts(client: MlflowClient, texts: Mapping[str, str], run: RunInfo) -> N
 
 def local_folder(run: RunInfo) -> Path | None:
     """Return the folder of a run's artifacts, or None if they are not stored on this machine."""
+    from urllib.request import url2pathname  # slow. On Windows, it removes the slash before a drive
+
     address = run.artifact_uri
-    return Path(unquote(urlsplit(address).path)) if address.startswith("file:///") else None
+    return Path(url2pathname(urlsplit(address).path)) if address.startswith("file:///") else None

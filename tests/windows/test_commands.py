@@ -141,6 +141,7 @@ def test_readme_with_all_defaults_and_its_archive():
         True,
         False,
     )
+    assert len(list(Path("workspace/mlartifacts").rglob("replicates.csv"))) == 3
     assert "y rises with a" in command("compare", "shop")
     command("plot", "shop", "--x", "a", "--y", "y", "--output", "y.pdf")
     command("archive", "shop", "shop.zip")
@@ -167,6 +168,21 @@ def test_script_command_and_program():
         keys = f"experiment.name={name}", "experiment.replicates=1", "executor=inline", *ALONE
         said = command("run", "-m", "--model", model, "--python", sys.executable, sweep, *keys)
         assert (values(name, "y"), "could not be checked" in said) == (expected, False), said
+
+
+def test_model_runs_in_the_active_environment(tmp_path, monkeypatch):
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", tmp_path / "own é"], check=True)
+    monkeypatch.setenv("VIRTUAL_ENV", str(tmp_path / "own é"))
+    write({"m.py": "import sys\ndef f(seed=0): return {'own': int(sys.prefix.endswith('own é'))}"})
+    command("run", "--model", "m.py:f", "experiment.replicates=1", "experiment.name=e", *QUICK)
+    assert values("e", "own") == [1]
+
+
+def test_path_that_is_too_long_gets_advice():
+    from quorumlab.sim_core.system.machine.files import reason_for  # Wine itself allows such paths
+
+    refused = FileNotFoundError(2, "The system cannot find the path", "C:\\" + "folder\\" * 40)
+    assert "use a folder with a shorter path" in reason_for(refused)
 
 
 def test_file_beside_the_project_is_found_once_it_is_named():

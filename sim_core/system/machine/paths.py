@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import sys
 import sysconfig
-from pathlib import Path
+from pathlib import Path, PureWindowsPath
 
 AnyPath = str | os.PathLike[str]
 
@@ -34,6 +34,33 @@ def with_slashes(path: AnyPath) -> str:
 def is_path(program: str) -> bool:
     """Return whether a program is named with its folder, and so is not sought on the search path."""
     return "/" in with_slashes(program)
+
+
+def is_from_the_top(path: AnyPath) -> bool:
+    """Return whether a path is absolute on any system.
+
+    >>> [is_from_the_top(path) for path in ("/home/ann", "C:/Users/ann", "../ann")]
+    [True, True, False]
+    """
+    return bool(PureWindowsPath(os.fspath(path)).root)
+
+
+def as_local(path: AnyPath) -> Path:
+    """Return a stored path in a form that this system can take apart, even if another system wrote it.
+
+    On Linux, `C:/sir` would be relative, so it becomes `/C:/sir`. No such folder exists, as after a move.
+    """
+    foreign = PureWindowsPath(os.fspath(path))
+    is_foreign = sys.platform != "win32" and foreign.drive.endswith(":") and foreign.root
+    return Path("/", foreign.as_posix()) if is_foreign else Path(path)
+
+
+def python_in(environment: Path) -> Path:
+    """Return the interpreter in the folder of a virtual environment, or of one of conda's."""
+    if sys.platform != "win32":
+        return environment / "bin" / "python"
+    of_conda = environment / "python.exe"
+    return of_conda if of_conda.is_file() else environment / "Scripts" / "python.exe"
 
 
 def installed_program(name: str) -> Path:
