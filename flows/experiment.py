@@ -34,6 +34,7 @@ from typing import NoReturn
 
 from quorumlab.flows.failed_extension import extension_failed, way_back
 from quorumlab.flows.lost_tables import restore_lost_tables
+from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
@@ -120,7 +121,7 @@ def run_named(
         open_session(plan.name, config, listener=listener, log=stages.log) as opened,
         ending_left_runs(opened.workspace.folder, opened.note),
     ):
-        session = replace(opened, as_submitted=named.as_submitted)
+        session = replace(_with_pages(opened), as_submitted=named.as_submitted)
         if kept is not None:
             (session.note if kept.is_expected else session.warn)(str(kept))
         earlier_experiments = predecessors(
@@ -212,7 +213,11 @@ def report_experiment(
         open_session(name, config, listener=listener, log=stages.log) as session,
         ending_left_runs(session.workspace.folder, session.note),
     ):
-        return _report(session, stages)
+        return _report(_with_pages(session), stages)
+
+
+def _with_pages(session: Session) -> Session:
+    return replace(session, pages=experiment_pages(session.name, session.workspace.folder))
 
 
 @contextmanager
@@ -229,8 +234,10 @@ def _running(session: Session, plan: Plan) -> Iterator[None]:
             yield
     except OwnershipLost:  # another process sets the state
         raise
-    except BaseException:
+    except BaseException as error:
         session.ledger.set_experiment(plan.name, was=State.RUNNING, state=State.INTERRUPTED)
+        if not isinstance(error, Exception):  # a signal, and no failure
+            session.listener.stopped(session)
         raise
 
 

@@ -35,6 +35,7 @@ from prefect.utilities.annotations import opaque
 
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_named, unchecked_plan
+from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.flows.services.prefect_server import expect_server, is_temporary, logged_in
@@ -58,10 +59,11 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect import stages as prefect_tasks
 from quorumlab.tasks.prefect.answer_artifact import clear_page
-from quorumlab.tasks.prefect.artifacts import ProgressArtifact, show_outcome
+from quorumlab.tasks.prefect.artifacts import show_outcome
 from quorumlab.tasks.prefect.flow_run_states import FLOW, mark_flow_run
+from quorumlab.tasks.prefect.progress_artifact import ProgressArtifact
 from quorumlab.tasks.prefect.stages import BothLogs
-from quorumlab.tasks.session import LOG, ProgressListener
+from quorumlab.tasks.session import LOG, REPORT, ProgressListener
 
 MAX_RECORD_BYTES = 400_000
 """The size limit for a flow run's parameters. By default, Prefect refuses more than 512 KiB."""
@@ -71,9 +73,13 @@ class PrefectOrchestrator(Orchestrator):
     """Runs stages and batches as tasks of the current flow run."""
 
     def __init__(
-        self, workspace: Path | None = None, listener: ProgressListener | None = None
+        self,
+        workspace: Path | None = None,
+        listener: ProgressListener | None = None,
+        name: str = "",
     ) -> None:
-        """If the experiment's `workspace` is given, the answer includes links to MLflow."""
+        """If the experiment's `workspace` and `name` are given, the artifacts link to its other pages."""
+        self._pages = experiment_pages(name, workspace) if workspace and name else {}
         self._workspace = workspace
         self._listener = listener or ProgressListener()
         self._progress: ProgressArtifact | None = None
@@ -98,7 +104,7 @@ class PrefectOrchestrator(Orchestrator):
     def show_progress(self, done_steps: int, total_steps: int) -> None:
         """Update the progress bar of the flow run."""
         if self._progress is None:
-            self._progress = ProgressArtifact(total_steps, self.log)
+            self._progress = ProgressArtifact(total_steps, self.log, self._pages.get(REPORT, ""))
         self._progress.show(done_steps, total_steps)
 
     def show_activity(self, activity: Activity, n_failed: int) -> None:
@@ -110,7 +116,7 @@ class PrefectOrchestrator(Orchestrator):
         """Show the answer on the page of the flow run, if the server responds."""
         try:
             expect_server()
-            show_outcome(outcome, get_run_logger(), self._links(outcome))
+            show_outcome(outcome, get_run_logger(), self._pages | self._links(outcome))
         except (httpx.HTTPError, ServiceUnavailable) as error:
             warning = str(PrefectUnseen(what="tables", reason=error))
             self._listener.warn(warning)
@@ -186,7 +192,7 @@ def _call_flow(work: FlowWork) -> None:
 
     @flow(
         name=FLOW,
-        flow_run_name=config.experiment.name or config.experiment.title,
+        flow_run_name=work.name,
         persist_result=False,
     )
     def recorded(name: str, config: dict[str, Any], points: list[Any]) -> None:
@@ -224,7 +230,7 @@ def run_in_flow(work: FlowWork) -> None:
     listener = work.listener
     prepare_environment(config.workspace)
     mark_flow_run(open_workspace(config.workspace).folder, work.name)
-    stages = PrefectOrchestrator(config.workspace, listener)
+    stages = PrefectOrchestrator(config.workspace, listener, work.name)
     work.has_begun = True
     try:
         if work.named is None:

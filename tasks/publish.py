@@ -10,18 +10,20 @@ from typing import Any, cast
 
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
+from quorumlab.tasks.history.night_verdict import verdict_of
 from quorumlab.tasks.mlflow.client import patiently
 from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES
 from quorumlab.tasks.mlflow.descriptions import describe_experiment
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.runs import Published, Written, job_of, publish_experiment
+from quorumlab.tasks.mlflow.verdicts import publish_night
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs, steps_source
@@ -79,10 +81,22 @@ def publish(
             add_mlflow_runs(session.folder, runs)
             _exclude_store_from_versions(session)
             made.note()
+            _restore_verdict(session)
     except ServiceUnavailable as error:
         session.warn(str(error))
         return outcome
     return replace(outcome, publication=Publication(runs))
+
+
+def _restore_verdict(session: Session) -> None:
+    """Give a scheduled experiment its verdict again, since its MLflow run may have been replaced."""
+    try:
+        night = verdict_of(session.folder)
+    except WorkspaceError as error:
+        session.warn(str(error))
+        return
+    if night is not None:
+        publish_night(session.ledger, night)
 
 
 def _exclude_store_from_versions(session: Session) -> None:
@@ -110,7 +124,7 @@ def _publish(
 ) -> Published:
     """Wait for the publisher to finish. If there is no publisher, publish in this process."""
     listener = session.listener
-    written = Written(bool(made.new), describe_experiment(outcome))
+    written = Written(bool(made.new), describe_experiment(outcome, session.pages))
     if publisher is not None:
         try:
             return cast("Published", publisher.end_publication(written, listener))

@@ -35,6 +35,9 @@ from quorumlab.tasks.monitoring.telemetry import Telemetry
 from quorumlab.tasks.outcome import Outcome
 
 LOG = logging.getLogger("quorumlab.experiment")
+# The titles of `Session.pages`.
+REPORT = "Report"
+IN_PREFECT = "Prefect"
 
 
 class ProgressListener:
@@ -102,6 +105,9 @@ class ProgressListener:
     def compared(self, outcome: Outcome) -> None:
         """Called after validation and comparison, before drawing charts and publishing."""
 
+    def stopped(self, session: Session) -> None:
+        """Called after Ctrl-C, or after the flow run was cancelled. The runs so far are in the ledger."""
+
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Called when the experiment has ended."""
 
@@ -128,6 +134,8 @@ class Session:
     The ledger stores these values, such as `executor=slurm`. Otherwise `resume` would start the
     workers on the login host.
     """
+    pages: Mapping[str, str] = field(default_factory=dict)
+    """The URLs of the experiment in the dashboard and in Prefect, by title, if these services run."""
 
     @property
     def folder(self) -> Path:

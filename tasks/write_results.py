@@ -36,6 +36,7 @@ from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.figure_functions import FUNCTIONS, project_of
 from quorumlab.tasks.report.json_files import reading_json, write_json
+from quorumlab.tasks.report.night_pages import PAGE as PAGE
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
@@ -68,7 +69,6 @@ HIDDEN = {
     "is_deterministic",
     "origin",
 }
-PAGE = "report.html"
 RECORD = "made.json"
 SUMMARY = "summary.json"
 RUNS = "runs.parquet"
@@ -76,7 +76,7 @@ STEPS = "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 _get_shown_fields = attrgetter(*SHOWN)
 MIN_SAMPLES_OF_CURVE = 3
-EDITION = 3
+EDITION = 4
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
 
 

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import os
-import re
 import time
-from collections import deque
 from collections.abc import Callable, Hashable
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -22,6 +20,7 @@ from sqlalchemy.exc import DBAPIError
 from quorumlab.dashboard.queries import experiments, open_ledger, run_table
 from quorumlab.flows.config.own_models import registered_models
 from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.services.experiment_pages import prefect_pages
 from quorumlab.flows.services.processes import MLFLOW, PREFECT, address_of, password_of
 from quorumlab.sim_core.errors import DashboardStale, QuorumlabError
 from quorumlab.sim_core.ledger.store import Ledger
@@ -32,8 +31,6 @@ Answer = TypeVar("Answer")
 Arguments = TypeVarTuple("Arguments")
 
 MAX_REASON = 400
-RECENT_SECONDS = 60.0
-"""Period over which tiles show a change."""
 
 
 def workspace() -> Workspace:
@@ -121,7 +118,7 @@ def links(folder: Path) -> tuple[str | None, str | None]:
     if prefect:
         with suppress(httpx.HTTPError):  # it is still starting: link to the list
             form = _form(prefect, login) or form
-    pages = os.environ.get("PREFECT_UI_URL") or (prefect or "").removesuffix("/api")
+    pages = prefect_pages(folder)
     return f"{pages}/{form}" if pages else None, os.environ.get("MLFLOW_UI_URL") or mlflow
 
 
@@ -145,14 +142,16 @@ def live(part: Callable[..., None], *arguments: Any) -> None:
     st.fragment(partial(part, *arguments), run_every=seconds or None)()
 
 
-def choose_experiment() -> str | None:
+def choose_experiment(*, has_label: bool = True) -> str | None:
     """Show the experiment selector and return the choice, or None if there are no experiments."""
     if workspace().has_ledger or st.session_state.get("answers"):
         found = query(experiments)
         if found is None:
             return None
         if found:
-            return str(st.selectbox("Experiment", found, key="experiment", bind="query-params"))
+            label: Any = "visible" if has_label else "collapsed"
+            options: dict[str, Any] = {"bind": "query-params", "label_visibility": label}
+            return str(st.selectbox("Experiment", found, key="experiment", **options))
     st.info(
         "This workspace has no experiment. Run one to see it here: `quorumlab run +study=quickstart`",
         icon=":material/info:",
@@ -175,23 +174,10 @@ def choose_run(name: str) -> Any:
     return begun.loc[chosen].to_dict()  # SQLite would treat NumPy numbers as bytes
 
 
-def tile(title: str, value: float | str, note: str = "", *, form: str = "{:,.0f}") -> None:
-    """Show a value and its change over the last minute.
-
-    Use it in a horizontal container.
-    """
-    change = None
-    if not isinstance(value, str):
-        recent = st.session_state.setdefault(
-            f"{title} of {st.session_state.get('experiment')}", deque()
-        )
-        recent.append((time.time(), value))
-        while time.time() - recent[0][0] > RECENT_SECONDS:
-            recent.popleft()
-        change = form.format(value - recent[0][1])
-        value = form.format(value)
+def tile(title: str, value: str, note: str = "") -> None:
+    """Show a value. Use it in a horizontal container."""
     with st.container(border=True, width=150, height="stretch", gap=None):
-        st.metric(title, value, change if re.search("[1-9]", change or "") else None, "off")
+        st.metric(title, value)
         st.caption(for_markdown(note))
 
 
@@ -201,29 +187,12 @@ def show_chart(figure: Any, caption: str, *, key: str) -> None:
     st.caption(for_markdown(caption))
 
 
-def show_lines(
-    table: pd.DataFrame,
-    x: str,
-    y: str,
-    caption: str,
-    *,
-    key: str,
-    series: str | None = None,
-    title: str = "",
-) -> None:
-    """Show one line per series, each with its own colour and dash pattern."""
-    n_series = table[series].nunique() if series else 0
-    chart = alt.Chart(table, title=title or y, height=280 + 18 * n_series).encode(
-        alt.X(x, title=None if x == "time" else x),
-        alt.Y(y, title=None),
-        tooltip=[name for name in (series, x, y) if name],
+def show_line(table: pd.DataFrame, y: str, caption: str, *, key: str) -> None:
+    """Show a column over the column `time`."""
+    chart = alt.Chart(table, title=y, height=280).encode(
+        alt.X("time", title=None), alt.Y(y, title=None), tooltip=["time", y]
     )
-    if series:
-        legend = alt.Legend(title=None, orient="bottom", direction="vertical", labelLimit=300)
-        styles = [kind(series, sort=None, legend=legend) for kind in (alt.Color, alt.StrokeDash)]
-        show_chart(chart.mark_line(strokeWidth=2).encode(*styles), caption, key=key)
-    else:
-        show_chart(chart.mark_line(point=True), caption, key=key)
+    show_chart(chart.mark_line(point=True), caption, key=key)
 
 
 def show_table(table: pd.DataFrame, caption: str, *, key: str, **columns: Any) -> None:

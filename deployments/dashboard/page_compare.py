@@ -2,27 +2,21 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import streamlit as st
 from rich.console import Console
 
 from quorumlab.dashboard.components import choose_experiment, query, workspace
 from quorumlab.dashboard.queries import experiments, point_labels
+from quorumlab.dashboard.reports import show_page
 from quorumlab.flows.cli.commands.compare import compare_experiments
-from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.run_queries import count_runs
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
-from quorumlab.tasks.report.page import report_data, report_page
+from quorumlab.tasks.report.so_far import SoFar
 
 MAX_RUNS = 20_000
 """`quorumlab compare` has no such limit."""
-HEIGHT = 1_000
 
 
 def show() -> None:
@@ -54,7 +48,7 @@ def show() -> None:
     if page is not None:
         file = f"{'_'.join(names)}.html"
         st.download_button("Download this page", page, file, on_click="ignore")
-        st.iframe(page, height=HEIGHT, alt=f"Results of {', '.join(names)}")
+        show_page(page, f"Results of {', '.join(names)}")
 
 
 def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
@@ -77,13 +71,8 @@ def own_report(ledger: Ledger, name: str) -> str:
     Raises:
         UserError: there are too many runs.
     """
-    from quorumlab.sim_core.findings.charts.gallery import render  # slow
-
     _expect_few_runs(ledger, (name,))
-    experiment = find_experiment(ledger, name)
-    found, results = stored_findings(ledger, experiment)
-    subject = report_data(experiment, readable_config(experiment), ledger.workspace, results, found)
-    return report_page(subject, render(found.charts(partial(steps_in_parts, ledger))))
+    return SoFar(ledger, name).page()
 
 
 def compare(ledger: Ledger, names: tuple[str, ...], baseline: str | None, metric: str = "") -> str:

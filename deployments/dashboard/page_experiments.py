@@ -13,12 +13,14 @@ from urllib.parse import urlencode
 import streamlit as st
 
 from quorumlab.dashboard.components import choose_experiment, query, workspace
+from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.ledger.access import state_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import counted
 from quorumlab.sim_core.user_models.settings import name_of
+from quorumlab.tasks.history.night_verdict import Status, verdict_of
 from quorumlab.tasks.report.json_files import reading_json
 
 MAX_SHOWN = 20
@@ -85,13 +87,26 @@ def _show_entry(entry: Entry) -> None:
     facts = for_markdown(f"{entry.model}, {counted(entry.n_points, 'point')}, ")
     has_failed = entry.state in ENDED and entry.state != State.FINISHED
     st.caption(facts + (f":red[{entry.state}]" if has_failed else entry.state))
+    _show_verdict(entry.name)
     if statements:
         bullets = [f"- {for_markdown(text)}" for text in statements[:MAX_STATEMENTS]]
         st.markdown("\n".join([f"**{for_markdown(question)}**", "", *bullets]))
     if summary.n_warnings:
         st.caption(f"The report has {counted(summary.n_warnings, 'warning')}.")
     chosen = urlencode({"experiment": entry.name})
-    st.markdown(f"[Report](compare?{chosen}) · [Runs](live?{chosen})")
+    st.markdown(f"[Report](live?{chosen}) · [Compare](compare?{chosen})")
+
+
+def _show_verdict(name: str) -> None:
+    """Lead the entry of a scheduled experiment with its verdict."""
+    try:
+        night = verdict_of(workspace().experiment(name))
+    except WorkspaceError as error:
+        st.warning(for_markdown(str(error)))
+        return
+    if night is not None:
+        show = st.error if night.status == Status.WORSE else st.success
+        show(f"**{for_markdown(night.outcome.capitalize())}.** {for_markdown(night.headline)}")
 
 
 @st.cache_data(max_entries=256, show_spinner=False)

@@ -1,161 +1,128 @@
-"""Progress of an experiment, its metrics, resources and runs, while it is running and afterwards."""
+"""The report of an experiment's runs so far, under a progress bar. It stays the report once they have ended."""
 
 from __future__ import annotations
 
-import time
-from pathlib import Path
+from contextlib import suppress
+from typing import NamedTuple
 
-import pandas as pd
-import psutil
 import streamlit as st
 
 from quorumlab.dashboard import components as ui
-from quorumlab.dashboard.queries import (
-    experiments,
-    metric_curves,
-    newest_step,
-    run_table,
-    step_metric_names,
-)
-from quorumlab.sim_core.analysis.spans import mean_samples
-from quorumlab.sim_core.findings.charts.of_table import Placement
+from quorumlab.dashboard.queries import runs_by_factors
+from quorumlab.dashboard.reports import has_few_runs, paced_report
+from quorumlab.flows.services.experiment_pages import experiment_pages
+from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
+from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.ledger.access import find_experiment, state_of
+from quorumlab.sim_core.ledger.counts import RunCounts, run_counts
+from quorumlab.sim_core.ledger.run_queries import HAS_ERROR, count_runs
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.runs.activity import ActivityFiles
+from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
+from quorumlab.tasks.report.night_pages import PAGE
+from quorumlab.tasks.session import IN_PREFECT
 
-# Throughput is averaged over several samples, because steps are committed in batches.
-RATE = "steps_per_minute"
-RATE_SAMPLES = 10
-MAX_NAMED = 6
-HEIGHT = 340
+MIN_SAMPLES = 3
 
-CHARTS = {
-    "Processors, percent": {
-        "process_tree_cpu_percentage": "experiment (100: one processor)",
-        "cpu_utilization_percentage": "machine (100: all processors)",
-    },
-    "Memory, megabytes": {
-        "process_tree_rss_megabytes": "experiment",
-        "system_memory_usage_megabytes": "machine",
-    },
-    "Steps per minute": {RATE: "committed"},
-    "Disk and network, megabytes since the start": {
-        "disk_write_megabytes": "written",
-        "disk_read_megabytes": "read",
-        "network_receive_megabytes": "received",
-        "network_transmit_megabytes": "sent",
-    },
-    "Ray": {"ray_nodes": "nodes", "ray_cpus_in_use": "processors in use"},
-}
-"""Charts of resources: a title, and the names of its columns."""
+
+class Progress(NamedTuple):
+    """How far an experiment has come."""
+
+    state: str
+    counts: RunCounts
+    n_failed: int
+    updated_at: float
 
 
 def show() -> None:
     """Show the page."""
-    st.title("Live")
-    name = ui.choose_experiment()
-    if name is None:
-        return
-    ui.live(_progress, name)
-    metrics = ui.query(step_metric_names, name)
-    if metrics:
-        metric = st.selectbox("Metric", metrics, key="metric")
-        ui.live(_curves, name, metric)
-    st.subheader("Resources")
-    ui.live(_resources, name)
-    st.subheader("Runs")
-    ui.live(_runs, name)
-    report = ui.workspace().experiment(name) / "report.html"
+    with st.container(horizontal=True, vertical_alignment="center"):
+        st.title("Live", width="content")
+        name = ui.choose_experiment(has_label=False)
+        if name is None:
+            return
+        _links(name)
+    ui.live(_results, name)
+    if st.toggle("Runs", key="shows_runs"):
+        _runs(name)
+    if st.toggle("Resources", key="shows_resources"):
+        _resources(name)
+
+
+def progress_of(ledger: Ledger, name: str) -> Progress:
+    """Return the state of an experiment and the counts of its runs."""
+    experiment = find_experiment(ledger, name)
+    n_failed = count_runs(ledger, name, HAS_ERROR)
+    return Progress(
+        str(state_of(ledger, experiment)), run_counts(ledger, name), n_failed, experiment.updated_at
+    )
+
+
+def _links(name: str) -> None:
+    folder = ui.workspace().folder
+    if prefect := experiment_pages(name, folder).get(IN_PREFECT):
+        st.link_button("In Prefect", prefect)
+    with suppress(ServiceUnavailable):  # the sidebar still links to MLflow's first page
+        if ui.query(progress_of, name) and (mlflow := mlflow_links(name, folder).get(ALL_POINTS)):
+            st.link_button("In MLflow", mlflow)
+    report = ui.workspace().experiment(name) / PAGE
     if report.is_file():
-        content = report.read_bytes()
-        st.download_button("Download the report", content, f"{name}.html", on_click="ignore")
+        st.download_button(
+            "Download the report", report.read_bytes, f"{name}.html", on_click="ignore"
+        )
+
+
+def _results(name: str) -> None:
+    progress = ui.query(progress_of, name)
+    if progress is None:
+        return
+    counts = progress.counts
+    is_running = progress.state == State.RUNNING
+    words = f"**{progress.state}**: {counts.finished:,} of {counts.runs:,} runs finished"
+    if progress.n_failed:
+        words += f", :red[{progress.n_failed:,} failed]"
+    if is_running and (activity := ActivityFiles(ui.workspace().folder).read(name)):
+        words += f"; {activity}"
+    elif progress.state not in (*ENDED, State.RUNNING):
+        words += for_markdown(f". To continue: quorumlab resume {name}")
+    if progress.state == State.FINISHED:
+        st.markdown(words)
     else:
-        st.caption("The report is written when an experiment of several points ends.")
-
-
-def _progress(name: str) -> None:
-    runs = ui.query(run_table, name)
-    newest = ui.query(newest_step, name)
-    states = ui.query(experiments)
-    if runs is None or newest is None or states is None:
-        return
-    done = int(runs["steps"].sum())
-    planned = max(1, int(runs["of"].sum()))
-    counts = runs["state"].value_counts()
-    others = ", ".join(f"{n:,} {state}" for state, n in counts.items() if state != "finished")
-    failed = int(runs.loc[runs["steps"] > 0, "nodes"].sum()) - newest["nodes_up"]
-    samples = resource_samples(ui.workspace().experiment(name))
-    with st.container(horizontal=True):
-        ui.tile("State", states.get(name, "-"), f"as of {ui.clock(time.time())}")
-        ui.tile("Steps", done, f"of {planned:,}")
-        if states.get(name) == "running" and RATE in samples:
-            ui.tile("Steps per minute", samples[RATE].dropna().iloc[-1:].sum(), "committed")
-        ui.tile("Runs finished", int(counts.get("finished", 0)), others or f"of {len(runs):,}")
-        if newest["nodes_up"]:
-            ui.tile("Nodes up", newest["nodes_up"], f"{failed:,} failed")
-            ui.tile("Proposals", newest["pending"], "without a decision")
-        ui.tile("Processors", psutil.cpu_percent(0.1), "all programs", form="{:.0f} %")
-        ui.tile("Memory", psutil.virtual_memory().percent, "all programs", form="{:.0f} %")
-    st.progress(done / planned, f"{done / planned:.0%} of the steps")
+        done = counts.kept_steps / max(1, counts.steps) + progress.n_failed / max(1, counts.runs)
+        st.progress(min(1.0, done), words)
     for at, issue in read_issues(ui.workspace().experiment(name)):
-        ui.show_issue(issue.severity, f"{issue.text} (at {ui.clock(at)})", issue.advice)
-
-
-def _curves(name: str, metric: str) -> None:
-    tables = ui.query(metric_curves, name, metric)
-    if tables is None:
-        return
-    if not tables:
-        st.info(f"{for_markdown(metric)} has no value yet.", icon=":material/info:")
-        return
-    (table,) = tables
-    if "step" in table.rows:
-        table = table.thinned(ui.max_points(), ui.max_points())
-    last = table.rows.dropna(subset="value").groupby("cell").tail(1).head(MAX_NAMED)
-    labels = table.arrangement.layout.labels
-    pairs = zip(last["cell"], last["value"], strict=True)
-    newest = "; ".join(f"{labels[cell]}: {value:.3g}" for cell, value in pairs)
-    caption = f"{metric}: {'; '.join(table.notes)}. Last step: {newest}."
-    chart = Placement(table).chart().properties(title=table.title, width="container", height=HEIGHT)
-    ui.show_chart(chart, caption, key="curves")
-
-
-def resource_samples(folder: Path) -> pd.DataFrame:
-    """Return the resource samples of an experiment, with throughput as `steps_per_minute`."""
-    samples = read_resources(folder)
-    if "committed_steps" in samples:
-        steps = samples["committed_steps"].diff(RATE_SAMPLES)
-        seconds = samples["seconds"].diff(RATE_SAMPLES)
-        samples[RATE] = (60 * steps / seconds).where((seconds > 0) & (steps >= 0))
-    return samples
+        if (
+            issue.kind != "errors" or not progress.n_failed
+        ):  # the report says which runs fail, and why
+            ui.show_issue(issue.severity, f"{issue.text} (at {ui.clock(at)})", issue.advice)
+    if not (counts.finished or progress.n_failed):
+        st.info("The report appears with the first finished run.", icon=":material/info:")
+    elif has_few_runs(counts.runs):
+        version = progress.state, counts.finished, progress.n_failed, progress.updated_at
+        paced_report(name, version, is_running=is_running)
 
 
 def _resources(name: str) -> None:
-    samples = resource_samples(ui.workspace().experiment(name))
-    if samples.empty:
-        st.caption("There are no samples yet, or monitoring.enabled=false.")
+    from quorumlab.sim_core.findings.charts.gallery import resource_curves  # slow
+
+    history = read_resources(ui.workspace().experiment(name))
+    if len(history) < MIN_SAMPLES:
+        st.caption("There are too few samples yet, or monitoring.enabled=false.")
         return
-    samples["time"] = samples["time"].dt.tz_localize(None)
-    means, notes = mean_samples(samples, ui.max_points())
-    columns = st.columns(2)
-    for index, (title, names) in enumerate(CHARTS.items()):
-        known = means[["time", *(name for name in names if name in samples)]]
-        table = known.rename(columns=names).melt("time", var_name="of", value_name=title).dropna()
-        if table.empty:
-            continue
-        peaks = samples[known.columns[1:]].max().dropna().rename(names)
-        caption = "Highest: " + "; ".join(f"{of} {peak:,.0f}" for of, peak in peaks.items())
-        caption += "".join(f". In the chart, {note}." for note in notes)
-        with columns[index % 2]:
-            ui.show_lines(table, "time", title, caption, key=title, series="of")
+    ui.show_chart(
+        resource_curves(history), "Processors and memory of the last command.", key="used"
+    )
 
 
 def _runs(name: str) -> None:
-    runs = ui.query(run_table, name)
+    runs = ui.query(runs_by_factors, name)
     if runs is None:
         return
-    state = st.segmented_control("State", list(runs["state"].unique()), key="state")
-    rows = runs[runs["state"] == state] if state else runs
+    states = runs["state"]
+    state = st.segmented_control("State", list(states.unique()), key="state")
+    rows = runs[states == state] if state else runs
     if len(rows) > ui.max_points():
         st.caption(f"The first {ui.max_points():,} of {len(rows):,} runs.")
-    rows = rows.head(ui.max_points()).loc[:, :"error"].assign(run=rows["run"].str[:12])
-    ui.show_table(rows.dropna(axis="columns", how="all"), f"Runs of {name}", key="runs")
+    ui.show_table(rows.head(ui.max_points()), f"Runs of {name}", key="runs")

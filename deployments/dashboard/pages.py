@@ -60,8 +60,11 @@ PAGES = (
 STYLE = """<style>
 /* Parts that are being refreshed stay readable. */
 [data-testid=stElementContainer][data-stale=true] {opacity: 1 !important}
-[data-testid=stMainBlockContainer] {padding-top: 3rem}
+[data-testid=stMainBlockContainer] {padding-top: 3.75rem}
 [data-testid=stMetricValue] {font-size: 1.5rem}
+/* A report fills the window below the controls. */
+iframe[data-testid=stIFrame] {height: max(30rem, 100vh - 13rem) !important}
+[data-testid=stElementContainer]:has(> iframe) {height: auto !important; flex-basis: auto !important}
 /* The sizes of the report's headings. */
 [data-testid=stHeading] h1 {font-size: 1.6rem}
 [data-testid=stHeading] h3 {font-size: 1.1rem; padding: 0}

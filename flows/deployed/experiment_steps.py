@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from io import StringIO
 
+import httpx
 from prefect import get_run_logger
 from prefect.runtime import flow_run
 from rich.console import Console
@@ -27,7 +28,7 @@ from quorumlab.flows.launch import Naming, prepare
 from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.slurm.submit import results_of, submit
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import RunFailed
+from quorumlab.sim_core.errors import PrefectUnseen, QuorumlabError, RunFailed
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
@@ -38,8 +39,14 @@ from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart, with_name
 from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
-from quorumlab.tasks.prefect.flow_run_states import experiment_of_earlier_try, mark_flow_run
-from quorumlab.tasks.session import ProgressListener, Session
+from quorumlab.tasks.prefect.artifacts import show_stop
+from quorumlab.tasks.prefect.flow_run_states import (
+    FLOWS,
+    experiment_of_earlier_try,
+    mark_flow_run,
+    name_flow_run,
+)
+from quorumlab.tasks.session import REPORT, ProgressListener, Session
 
 
 def tell_flow(text: str) -> None:
@@ -149,9 +156,20 @@ class _FormListener(ProgressListener):
 
     def registered(self, session: Session) -> None:
         note_flow_run(session.ledger, self._name, session.experiment())
+        is_unnamed = given_name() is None or self._name == session.config.experiment.title
+        if is_unnamed and flow_run.flow_name in FLOWS:  # a user's own flow keeps its name
+            name_flow_run(session.name)
+        if REPORT in session.pages:
+            self._log.info("Results so far: %s", session.pages[REPORT])
         link = live_link(session)
         if link:
             self._log.info("MLflow: %s", link)
+
+    def stopped(self, session: Session) -> None:
+        try:
+            show_stop(session, self._log)
+        except (httpx.HTTPError, QuorumlabError) as error:  # the stop itself must go on
+            self._log.warning("%s", PrefectUnseen(what="answer so far", reason=error))
 
     def changed(self, found: Findings, session: Session) -> None:
         del session

@@ -30,6 +30,7 @@ from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.history.night_verdict import FIGURE
 from quorumlab.tasks.history.nights import (
     SPEED_FOLDER,
     Night,
@@ -45,6 +46,7 @@ from quorumlab.tasks.history.nights import (
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
+from quorumlab.tasks.prefect.artifacts import as_data_url
 from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
 
 
@@ -124,7 +126,8 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
 def _announce(night: Night, config: ExperimentConfig) -> None:
     with opened(config.workspace) as (_, ledger):
         get_run_logger().info("%s", night.headline)
-        text = night.to_markdown()
+        figure = Workspace(config.workspace).experiment(night.name) / FIGURE
+        text = night.to_markdown(as_data_url(figure))
         keep_for_programs("regression", text, f"{night.name}: {night.status}")
         show_above_answer(text, f"{night.name}: {night.outcome}")
         try:

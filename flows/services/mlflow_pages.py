@@ -16,6 +16,8 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.additions import PARENT
 from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.tasks.mlflow.completion import KINDS
 from quorumlab.tasks.mlflow.groups import (
     MAX_COMPARED,
     ONLY_TRAINING,
@@ -71,7 +73,9 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
             return {}
         mark = Owner(ledger, experiment, place.folder).mark
     search_filter = runs_filter(name, mark)
-    runs = _search_points(server, search_filter)
+    runs = _search_points(server, search_filter, "point")
+    if not runs and experiment.state not in ENDED:
+        runs = _search_points(server, search_filter, KINDS["point"])
     if not runs:
         return {}
     experiment_id = runs[0]["info"]["experiment_id"]
@@ -90,7 +94,7 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     }
 
 
-def _search_points(server: str, search_filter: str) -> list[dict[str, Any]]:
+def _search_points(server: str, search_filter: str, kind: str) -> list[dict[str, Any]]:
     """Search the server's MLflow experiments, and return the first points that match a filter."""
     import httpx
 
@@ -100,7 +104,7 @@ def _search_points(server: str, search_filter: str) -> list[dict[str, Any]]:
             for experiment_ids in _experiment_ids(http):
                 request = {
                     "experiment_ids": experiment_ids,
-                    "filter": f"{search_filter} AND tags.`quorumlab.kind` = 'point'",
+                    "filter": f"{search_filter} AND tags.`quorumlab.kind` = '{kind}'",
                     "order_by": ["attributes.start_time"],
                     "max_results": MAX_COMPARED,
                 }

@@ -16,6 +16,8 @@ from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.analysis.records import metric_names, settings_by_label
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
+from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.point_values import plain_name
@@ -26,7 +28,7 @@ from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.session import Session
+from quorumlab.tasks.session import REPORT, Session
 from quorumlab.tasks.write_results import PAGE
 
 
@@ -102,6 +104,8 @@ def places_of_results(outcome: Outcome, session: Session) -> str:
         if (session.folder / name).exists():
             lines.append(f"{title:<12} {_relative_path(session.folder / name)}")
     pages: dict[str, str | None] = {}
+    if REPORT in session.pages:
+        pages["dashboard"] = session.pages[REPORT]
     if session.config.tracking.kind != "off":
         is_local = session.config.tracking.kind == "mlflow_local"
         server = address_of(workspace, MLFLOW)
@@ -112,13 +116,28 @@ def places_of_results(outcome: Outcome, session: Session) -> str:
                 links = mlflow_links(session.folder.name, workspace)
                 pages["MLflow"] = links.get(ALL_POINTS, pages["MLflow"])
     if session.config.orchestrator.kind == "prefect":
+        from prefect.runtime import flow_run
         from prefect.settings import get_current_settings
 
         url = os.environ.get("PREFECT_UI_URL") or get_current_settings().api.url
         pages["Prefect"] = None if is_temporary() or not url else url.removesuffix("/api")
+        if pages["Prefect"] and flow_run.id:
+            pages["Prefect"] = f"{pages['Prefect']}/runs/flow-run/{flow_run.id}"
     lines += [f"{name:<12} {address}" for name, address in pages.items() if address]
     if None in pages.values():
         lines.append(f"web UIs      {command_in_shell(session, 'up')}")
+    return "\n".join(lines)
+
+
+def lines_after_stop(session: Session) -> str:
+    """Return how many runs a stopped experiment keeps, where their results are, and how to continue."""
+    counts = run_counts(session.ledger, session.name)
+    lines = [f"\n{session.name} is stopped. {kept_in_words(counts)}"]
+    if counts.finished:
+        is_sweep = session.experiment().points[1:] and method_of(session.config).traits.is_sample
+        command = command_in_shell(session, "compare" if is_sweep else "status", session.name)
+        lines.append(f"{'so far':<12} {session.pages.get(REPORT, command)}")
+    lines.append(f"{'to continue':<12} {command_in_shell(session, 'resume', session.name)}")
     return "\n".join(lines)
 
 

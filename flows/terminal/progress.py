@@ -28,6 +28,7 @@ from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.terminal.closing_lines import (
     closing_lines,
     command_in_shell,
+    lines_after_stop,
     places_of_results,
     unreported_metrics,
 )
@@ -51,7 +52,7 @@ from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import counted
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.session import ProgressListener, Session
+from quorumlab.tasks.session import REPORT, ProgressListener, Session
 
 MOST_ERRORS = 5
 """So many different causes of failure are printed."""
@@ -165,7 +166,9 @@ class Terminal(ProgressListener):
             self.display.update(self._stage, description=f"[bold]{escape(text)}[/]")
 
     def registered(self, session: Session) -> None:
-        """Print the link to the MLflow page on which the points will appear."""
+        """Print the links to the pages on which the results will appear."""
+        if REPORT in session.pages:
+            self.console.print(f"live     {session.pages[REPORT]}", markup=False, soft_wrap=True)
         if not self.console.quiet and (link := live_link(session)):
             self.console.print(f"MLflow   {link}", markup=False, soft_wrap=True)
 
@@ -342,6 +345,11 @@ class Terminal(ProgressListener):
         if self._changes is not None:
             show_findings(self._changes, self.console, has_heading=True)
             self.console.print()
+
+    def stopped(self, session: Session) -> None:
+        """Say what is kept, and where it is. Computing the answer here would delay the stop."""
+        self.display.stop()
+        self.console.print(lines_after_stop(session), markup=False, soft_wrap=True)
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Show where the results are, and what to do next."""

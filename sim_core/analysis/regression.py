@@ -42,6 +42,7 @@ from quorumlab.sim_core.text.messages import expect_known, listed
 NUMBERED = re.compile(r"p\d+(_.*)?")
 """A label that only counts the points of a design."""
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
+NOT_RULED_OUT = "Too few replicates to rule out a change"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
 # The mean of all points is tested at this share of alpha, so that it adds few false findings.
 OVERALL = "the mean of all points"
@@ -209,9 +210,7 @@ def compare_versions(
         NO_DIRECTION: sorted(
             {c.metric for c in told if _lacks_direction(c.metric, meanings, c.meaning)}
         ),
-        "Too few replicates to rule out a change": [
-            f"{c.metric} of {c.point}" for c in told if c.verdict == Verdict.TOO_FEW
-        ],
+        NOT_RULED_OUT: [f"{c.metric} of {c.point}" for c in told if c.verdict == Verdict.TOO_FEW],
     }
     notes = tuple(f"{text}: {listed(names)}" for text, names in gaps.items() if names)
     return Regression(

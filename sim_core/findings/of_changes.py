@@ -21,15 +21,19 @@ from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.regression import OTHER_UNITS, Regression, defined
+from quorumlab.sim_core.analysis.regression import OTHER_UNITS, Regression, defined, is_worse
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import FEW_ROWS, MARKS
+from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.findings.terms import point_term, result_term
 from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.metrics.outcomes import as_subject
 from quorumlab.sim_core.runs.run_row import State
 
 MAX_METRICS = 4
+LEADING = "leading changes"
+"""Names the comparisons of the metric that leads the answer, among the `analyses`."""
 UNSURE = {
     Verdict.UNTESTED: "differs from before {}, and cannot be tested",
     Verdict.INCOMPLETE: "differs from before {}, and missing values leave it inconclusive",
@@ -50,7 +54,8 @@ def findings_of_changes(
         if (each.point, each.metric) in found.moved and each.verdict != Verdict.EQUAL:
             by_metric.setdefault(each.metric, []).append(each)
     shown = Counter(c.metric for c in (*found.comparisons, *found.overall) if c.is_finding)
-    ranked = sorted(by_metric, key=lambda metric: (not shown[metric], found.place_of(metric)))
+    worse = {c.metric for c in (*found.comparisons, *found.overall) if is_worse(c)}
+    ranked = sorted(by_metric, key=lambda m: (m not in worse, not shown[m], found.place_of(m)))
     statements = [s for m in ranked[:MAX_METRICS] for s in _of_metric(by_metric[m], found)]
     statements += _of_others(found, ranked, after)
     n_points = len({c.point for c in found.comparisons})
@@ -70,8 +75,11 @@ def findings_of_changes(
     )
     is_many = len(moved) > FEW_ROWS
     layout = layout_of(points_of([*found.partners], after)) if is_many else None
+    notes = (legend,) if moved else ()
+    answer = Answer(heading, (*statements, *map(Statement, gaps)), notes, legend)
     return Findings(
-        Answer(heading, (*statements, *map(Statement, gaps)), (legend,) if moved else (), legend),
+        PointWords.of(after).in_answer(answer),
+        analyses={LEADING: by_metric[ranked[0]]} if ranked else {},
         tables=[_table(moved, MAX_ROWS)] if moved else [],
         short_tables=[_table(moved, FEW_ROWS)] if moved else [],
         glance=_map(layout, found, ranked[0]) if layout and _is_plane(layout) else None,
@@ -232,8 +240,8 @@ def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
 def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
     rows = [
         Row(
-            c.point,
-            [c.metric, *_means(c), c.amount, _evidence(c), _word(c)],
+            point_term(c.point),
+            [result_term(c.metric), *_means(c), c.amount, _evidence(c), _word(c)],
             MARKS[c.verdict][1] if c.is_finding else "",
         )
         for c in most_significant(moved, n_rows)

@@ -49,6 +49,7 @@ from quorumlab.sim_core.findings.point_tables import (
     means_of,
     settings_in_words,
 )
+from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.shapes_table import shapes_table
 from quorumlab.sim_core.findings.sweep_tables import effects_table, glance_at
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
@@ -144,6 +145,7 @@ def findings_of_points(
         answer = _with_settings(answer_of(report, MAX_STATEMENTS), labels, records)
         tables += map(ranking_table, report.rankings)
         answer = replace(answer, notes=(*answer.notes, *meanings_of(records).notes))
+        answer = PointWords(points).in_answer(answer)
         first = report.of_outcomes  # the tables also keep the metrics that outcomes stand for
         rest = [
             c for c in report.comparisons if report.outcomes and c.metric not in report.outcomes

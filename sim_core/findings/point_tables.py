@@ -9,6 +9,7 @@ from dataclasses import replace
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.analysis.intervals import in_words, mean_cell, means_title, shown_metrics
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.findings.terms import (
     factor_term,
@@ -19,6 +20,8 @@ from quorumlab.sim_core.findings.terms import (
 from quorumlab.sim_core.metrics.meanings import Meanings
 
 MAX_FACTORS = 4
+MAX_BESIDE_NAMES = 6
+"""Named points that differ in more settings are told apart by their names alone."""
 NUMBERED = re.compile(r"\b[pt]\d+\b")
 """The label of a point that a design or a search has made."""
 
@@ -70,6 +73,36 @@ def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     return table._replace(heads=[*settings[0].heads[1:], *heads], rows=named)
 
 
+def with_factor_columns(table: ReportTable, words: PointWords) -> ReportTable:
+    """Return a table of points with a column for each factor, in place of the labels of a sweep.
+
+    Any other table is returned as it is.
+    """
+    labels = [re.sub(r" \(n=\d+\)$", "", row.name) for row in table.rows]
+    factors = words.factors
+    is_of_points = table.heads[0] == "point" and all(label in words.places for label in labels)
+    if not is_of_points or not factors or (not words.swept and factors[MAX_BESIDE_NAMES:]):
+        return table
+    has_names = any(pieces.name for pieces in words.pieces.values())
+    has_counts = any(label != row.name for label, row in zip(labels, table.rows, strict=True))
+    parts = Factor(factors[0].names.of_parts, tuple(each.name for each in words.pieces.values()))
+    rows = []
+    for label, row in zip(labels, table.rows, strict=True):
+        name, swept = words.pieces[label]
+        own = [value_term(parts, name) if swept else point_term(label)] if has_names else []
+        values = [value_term(f, f.values[words.places[label]]) for f in factors]
+        count = [row.name.removeprefix(f"{label} (n=")[:-1]] if has_counts else []
+        first, *cells = *own, *values, *count, *row.cells
+        rows.append(row._replace(name=first, cells=cells))
+    heads = [
+        *([parts.name if words.swept else "point"] if has_names else []),
+        *(factor_term(factor.name, factor.short_name) for factor in factors),
+        *(["runs"] if has_counts else []),
+        *table.heads[1:],
+    ]
+    return table._replace(heads=heads, rows=rows, columns_are="")
+
+
 def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:
     """Return a table of the settings that differ between points."""
     factors = factors_of(points)
@@ -79,7 +112,9 @@ def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:
         [value_term(f, f.values[index]) for f in factors] for index in range(len(points[:MAX_ROWS]))
     ]
     names = [factor_term(factor.name) for factor in factors]
-    return [_table_of_points("Settings of each point", names, rows, points, "config.yaml")]
+    table = _table_of_points("Settings of each point", names, rows, points, "config.yaml")
+    # Here a reader finds the label for a command, so it gets no title.
+    return [table._replace(rows=[row._replace(name=str(row.name)) for row in table.rows])]
 
 
 def _table_of_points(

@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, 
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
 from quorumlab.sim_core.analysis.factor_names import FactorNames, names_of
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.findings.words import Words
 from quorumlab.sim_core.runs.point_values import plain_name
@@ -107,8 +108,12 @@ class Titles:
         return _plain(self._words.title_of_result(name))
 
     def of_point(self, label: str) -> str | None:
-        """Return the title of a named point, or the values of a swept one if any of them has a title."""
-        return self._of_points.get(label)
+        """Return the title of a named point, or the values of a swept one."""
+        return self._of_points.get(label) or self._point_words.words(label)
+
+    @cached_property
+    def _point_words(self) -> PointWords:
+        return PointWords.of(self.records)
 
     @cached_property
     def _names(self) -> FactorNames:

@@ -40,6 +40,20 @@ def run_counts(ledger: Ledger, name: str) -> RunCounts:
     return RunCounts(*(int(value or 0) for value in row))
 
 
+def kept_in_words(counts: RunCounts) -> str:
+    """Return what a stopped experiment keeps.
+
+    >>> kept_in_words(RunCounts(runs=900, finished=501, kept_steps=501, steps=900))
+    '501 of 900 runs are finished and kept'
+    >>> kept_in_words(RunCounts(runs=2, finished=1, kept_steps=150, steps=200))
+    '1 of 2 runs are finished and kept, with 75 % of all steps'
+    """
+    text = f"{counts.finished:,} of {counts.runs:,} runs are finished and kept"
+    share = 100 * counts.kept_steps // max(1, counts.steps)
+    has_checkpoints = share > 100 * counts.finished // max(1, counts.runs)
+    return f"{text}, with {share} % of all steps" if has_checkpoints else text
+
+
 def model_versions(ledger: Ledger, name: str) -> list[str]:
     """Return the versions of the model that the runs of an experiment have, in order."""
     versions = select(RUNS.c.model_version).join(EXPERIMENT_RUNS, LINKS.run == RUNS.c.id)

@@ -32,6 +32,7 @@ HAS_BEGUN = (LINKS.run_state != State.PLANNED) | (LINKS.steps_done > 0)
 HAS_RESULT = SUMMARIES.c.run.is_not(None)
 LACKS_RESULT = SUMMARIES.c.run.is_(None)
 HAS_FAILED = LINKS.run_state == State.FAILED
+HAS_ERROR = OWN_COLUMNS["error"].is_not(None)
 IS_UNPUBLISHED = ~LINKS.published
 HAS_ENDED = OWN_COLUMNS["state"].in_(ENDED)
 

@@ -16,9 +16,8 @@ from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import ENDED
-from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.doubts import UNFINISHED, Doubt
 
-UNFINISHED = "unfinished"
 NO_FIT = "no-fit"
 
 

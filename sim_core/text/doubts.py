@@ -16,6 +16,8 @@ from typing import Any
 from quorumlab.sim_core.errors import as_sentence
 from quorumlab.sim_core.text.messages import MAX_NAMES, listed
 
+UNFINISHED = "unfinished"
+"""The code of the warning that an experiment has not ended."""
 ABOUT_SPEED = frozenset(
     ("cannot-resume", "no-checkpoints", "started-over", "warm-up-not-shared", "warm-up-unchecked")
 )

@@ -68,6 +68,13 @@ def for_markdown(text: str) -> str:
     return MARKDOWN.sub(r"\\\g<0>", printable(text.replace("\n", " ")))
 
 
+def markdown_table(heads: Sequence[str], rows: Iterable[Iterable[str]]) -> str:
+    """Return a table that shows its cells as they are."""
+    lines = [map(for_markdown, heads), ["---"] * len(heads)]
+    lines += [map(for_markdown, row) for row in rows]
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
+
+
 def for_file(name: str, others: Iterable[str] = ()) -> str:
     """Return a file name without a suffix. It differs from `others` even if case is ignored.
 

@@ -13,7 +13,6 @@ from pydantic import ValidationError
 
 from quorumlab.sim_core.errors import ConfigurationError, HasPassword, UserError
 from quorumlab.sim_core.schema import Frozen
-from quorumlab.sim_core.text.causes import cause_of
 
 MAX_SHOWN = 80
 SHOWN_END = 16
@@ -157,19 +156,6 @@ def listed(texts: Sequence[str]) -> str:
     """
     rest = len(texts) - MAX_NAMES
     return ", ".join(texts[:MAX_NAMES]) + (f" and {rest} more" if rest > 0 else "")
-
-
-def once_in_full(error: str, known: set[str]) -> str:
-    r"""Return the first error of each cause in full, and of others the first line. Updates `known`.
-
-    >>> known = set()
-    >>> [once_in_full("ValueError: no\n  model.py:3", known) for _ in range(2)]
-    ['ValueError: no\n  model.py:3', 'ValueError: no']
-    """
-    cause = cause_of(error)
-    shown = error.partition("\n")[0] if cause in known else error
-    known.add(cause)
-    return shown
 
 
 def counted(n: int, noun: str) -> str:

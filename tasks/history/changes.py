@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
+from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
@@ -43,6 +44,22 @@ class Changes(NamedTuple):
     before: Sequence[RunRecord]
     of_units: list[str]
     """Warnings about metrics whose unit has changed."""
+    after: Sequence[RunRecord] = ()
+    """The new runs, with the outcomes that were compared."""
+    older: Mapping[str, Mapping[str, Older]] = MappingProxyType({})
+    """The runs that take the place of `before`, by the earlier label and the metric."""
+
+    def earlier_runs(self, metric: str) -> dict[str, Sequence[RunRecord]]:
+        """Return the runs with which a metric was compared, by the label of the new point."""
+        by_label: dict[str, list[RunRecord]] = {}
+        for run in self.before:
+            by_label.setdefault(run.label, []).append(run)
+        return {
+            label: self.older[was][metric].runs
+            if metric in self.older.get(was, ())
+            else by_label[was]
+            for label, was in self.regression.partners.items()
+        }
 
 
 def changes_since(
@@ -96,7 +113,8 @@ def changes_since(
     findings = findings_of_changes(heading, regression, before, after, question.alpha)
     unit_warnings = list(units.warnings())
     answer = replace(findings.answer, notes=(*findings.answer.notes, *unit_warnings))
-    return Changes(causes, regression, replace(findings, answer=answer), before, unit_warnings)
+    findings = replace(findings, answer=answer)
+    return Changes(causes, regression, findings, before, unit_warnings, after, older)
 
 
 def _in_slice(runs: list[RunRecord], where: Where) -> list[RunRecord]:

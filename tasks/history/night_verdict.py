@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from enum import StrEnum
+from pathlib import Path
 
 from pydantic import BaseModel, Field
 
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.references import Held
-from quorumlab.sim_core.analysis.regression import NO_DIRECTION
+from quorumlab.sim_core.analysis.regression import NO_DIRECTION, NOT_RULED_OUT
+from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.metrics.outcomes import Outcome
-from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.messages import listed
 
 FILE = "regression.json"
-MAX_SENTENCES = 200
+FIGURE = "regression.png"
+MAX_OF_OLD_VERDICT = 3
+SPEED_FOLDER = "speed"
+"""Subfolder for the benchmark and any slowdown profile, in the workspace and in MLflow."""
 MOST_REPLICATES = 1_000
 """Largest replicate count to recommend. More is impractical for a study that runs every night."""
 
@@ -26,6 +32,14 @@ class Status(StrEnum):
     PASSED = "passed"
     WORSE = "worse"
     ACCEPTED = "accepted"
+
+
+class ChangeTable(BaseModel, frozen=True):
+    """The table of `compare --against`, with a column for each factor."""
+
+    heads: tuple[str, ...]
+    rows: tuple[tuple[str, ...], ...]
+    note: str = ""
 
 
 class Night(BaseModel, frozen=True):
@@ -44,7 +58,7 @@ class Night(BaseModel, frozen=True):
     """The files, libraries and settings that differ from `reference`."""
     worse: tuple[str, ...] = ()
     others: tuple[str, ...] = ()
-    """The remaining verdicts, significant ones first."""
+    """With `worse`, a sentence for each point and result, for programs. People get `answer`."""
     notes: tuple[str, ...] = ()
     undecided: tuple[str, ...] = ()
     """The results that may or may not be worse, because there are too few replicates to tell."""
@@ -69,6 +83,11 @@ class Night(BaseModel, frozen=True):
     decided_at: float = Field(default_factory=time.time)
     outcomes: tuple[Outcome, ...] = ()
     """The outcomes that quorumlab chose. The next scheduled experiment also compares them."""
+    answer: tuple[str, ...] = ()
+    """What `compare --against` says, with what is worse first. Before 0.8.0, verdicts had none."""
+    table: ChangeTable | None = None
+    caption: str = ""
+    """The words below the figure of before and now, which is the file `regression.png`."""
 
     @property
     def outcome(self) -> str:
@@ -81,63 +100,85 @@ class Night(BaseModel, frozen=True):
         return words
 
     @property
-    def headline(self) -> str:
-        """A summary that names the changes, the first worsened result and any undecided results."""
+    def cause(self) -> str:
+        """A sentence on what differs from the reference."""
         if self.reference is None:
-            return "This is the study's first experiment. The next will be compared with it."
+            return "This is the study's first experiment. The next will be compared with it"
         if self.changes:
-            sentences = [f"Since {self.reference}: {listed(self.changes)}"]
-        else:
-            sentences = [f"Nothing has changed since {self.reference}, so nothing was simulated"]
-        sentences += self._result_sentences()
+            return f"Since {self.reference}: {listed(self.changes)}"
+        return f"Nothing has changed since {self.reference}, so nothing was simulated"
+
+    @property
+    def statements(self) -> list[str]:
+        """The verdict in sentences. The first one says why the experiment has its status."""
+        said = list(self.answer or self.worse[:MAX_OF_OLD_VERDICT])
+        reasons = self._reasons()
+        return [*said, *reasons] if self.worse else [*reasons, *said]
+
+    @property
+    def headline(self) -> str:
+        """The cause, the first statement, and any slowdown."""
+        sentences = [self.cause, *self.statements[:1]]
         if self.slower:
-            sentences.append(_first_with_count(self.slower))
-        if self.speed_undecided:
-            points = some(self.speed_undecided)
-            sentences.append(f"There was too little time to know the speed of {points}")
+            first, *others = self.slower
+            sentences.append(f"{first}, and {len(others)} more" if others else first)
         return " ".join(f"{sentence}." for sentence in sentences)
 
-    def _result_sentences(self) -> list[str]:
-        sentences = [_first_with_count(self.worse)] if self.worse else []
+    def _reasons(self) -> list[str]:
+        """Say why the experiment has passed, or what is still open."""
         if self.undecided:
-            verb = "is" if len(self.undecided) == 1 else "are"
-            text = (
-                f"There are too few replicates to know whether {some(self.undecided)} {verb} worse"
-            )
+            results = self.undecided[0] if len(self.undecided) == 1 else ""
+            results = f"{results} is" if results else f"{len(self.undecided):,} results are"
+            text = f"There are too few replicates to know whether {results} worse"
             if self.replicates_needed is not None and self.replicates_needed <= MOST_REPLICATES:
                 text += f"; about {self.replicates_needed:,} would tell"
-            sentences.append(text)
-        if sentences or not (self.changes or self.others):
-            return sentences
+            return [text]
+        if self.worse or not (self.changes or self.others):
+            return []
         if not self.others:
             return ["No result could be compared"]
         undirected = [note for note in self.notes if note.startswith(NO_DIRECTION)]
-        return ["No result is worse by more than the smallest effect", *undirected]
+        return [". ".join(["No result is worse by more than the smallest effect", *undirected])]
 
     @property
     def advice(self) -> str:
         """The advice to show when the results are worse."""
         return f"If this is intended, run: quorumlab accept {self.name}"
 
-    def to_markdown(self) -> str:
-        """Return the verdict as a Markdown page."""
-        parts = [f"# {self.name}: {self.outcome}", for_markdown(self.headline)]
-        if self.status == Status.WORSE:
-            parts.append(for_markdown(self.advice))
-        sections = {
-            "Worse": self.worse,
-            "Notes": self.notes,
-            "Speed": (*self.slower, *self.speed),
-            "Other results": self.others,
+    @property
+    def details(self) -> dict[str, Sequence[str]]:
+        """What follows the table, by heading."""
+        undecided = (
+            f"There was too little time to know the speed of {some(self.speed_undecided)}"
+            if self.speed_undecided
+            else ""
+        )
+        sections: dict[str, Sequence[str]] = {
+            "Notes": [note for note in self.notes if not note.startswith(NOT_RULED_OUT)],
+            "Speed": [*self.slower, *self.speed, *filter(None, [undecided])],
             "References that stay": self._reference_lines(),
         }
-        for title, lines in sections.items():
-            items = [f"- {for_markdown(line)}" for line in lines[:MAX_SENTENCES]]
-            if len(lines) > MAX_SENTENCES:
-                items.append(f"- more in {FILE}")
-            if items:
-                parts += [f"## {title}", "\n".join(items)]
-        return "\n\n".join(parts)
+        return {title: lines for title, lines in sections.items() if lines}
+
+    def to_markdown(self, figure: str = "") -> str:
+        """Return the verdict as a Markdown page. `figure` is the URL of the figure of before and now."""
+        parts = [
+            f"# {self.name}: {self.outcome}",
+            for_markdown(f"{self.cause}."),
+            _bullets([*self.statements, *self.slower[:1]]),
+        ]
+        if self.status == Status.WORSE:
+            parts.append(for_markdown(self.advice))
+        if figure and self.caption:
+            parts += [f"![Before and now]({figure})", for_markdown(self.caption)]
+        if self.table is not None:
+            parts += [
+                markdown_table(self.table.heads, self.table.rows),
+                for_markdown(self.table.note),
+            ]
+        for title, lines in self.details.items():
+            parts += [f"## {title}", _bullets(lines)]
+        return "\n\n".join(filter(None, parts))
 
     def _reference_lines(self) -> tuple[str, ...]:
         if self.status != Status.PASSED:
@@ -150,6 +191,23 @@ class Night(BaseModel, frozen=True):
         return tuple(f"{night}: {listed(names)}" for night, names in results.items())
 
 
-def _first_with_count(sentences: tuple[str, ...]) -> str:
-    first, *others = sentences
-    return f"{first}, and {len(others)} more" if others else first
+def _bullets(lines: Sequence[str]) -> str:
+    return "\n".join(f"- {for_markdown(line)}" for line in lines)
+
+
+def verdict_of(folder: Path) -> Night | None:
+    """Return the verdict in an experiment's folder, or None if it has none.
+
+    Raises:
+        WorkspaceError: the verdict file is damaged.
+    """
+    file = folder / FILE
+    try:
+        night = Night.model_validate_json(file.read_bytes())
+    except FileNotFoundError:
+        return None
+    except ValueError as error:
+        raise WorkspaceError(
+            f"{file} is damaged. Restore it, or move it away to skip that experiment"
+        ) from error
+    return night.model_copy(update={"name": folder.name})  # the experiment may have been renamed

@@ -22,13 +22,17 @@ from itertools import count
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.references import Held, held_after, replicates_to_know, undecided
 from quorumlab.sim_core.analysis.regression import is_worse
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings
 from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
-from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
-from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.point_tables import with_factor_columns
+from quorumlab.sim_core.findings.point_words import PointWords
+from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -36,17 +40,23 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
-from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.sim_core.text.math_titles import as_plain
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.changes import Changes, changes_since
-from quorumlab.tasks.history.night_verdict import FILE, MOST_REPLICATES
+from quorumlab.tasks.history.night_verdict import (
+    FIGURE,
+    FILE,
+    MOST_REPLICATES,
+    ChangeTable,
+    verdict_of,
+)
+from quorumlab.tasks.history.night_verdict import SPEED_FOLDER as SPEED_FOLDER
 from quorumlab.tasks.history.night_verdict import Night as Night
 from quorumlab.tasks.history.night_verdict import Status as Status
-from quorumlab.tasks.mlflow.client import mlflow_client
-from quorumlab.tasks.mlflow.owner import owner_of
-
-SPEED_FOLDER = "speed"
-"""Subfolder for the benchmark and any slowdown profile, in the workspace and in MLflow."""
-MAX_TAG = 4_000
+from quorumlab.tasks.mlflow.verdicts import publish_night as publish_night
+from quorumlab.tasks.report.before_and_now import draw_changes
+from quorumlab.tasks.report.figure_functions import project_of
+from quorumlab.tasks.report.night_pages import lead_report
 
 
 def dated_names(title: str) -> Iterator[str]:
@@ -164,6 +174,9 @@ def _verdict_fields(
         *changes.of_units,
         *regression.notes,
     ]
+    fields |= _as_compared(ledger, changes, config, last.name)
+    words = PointWords.of(after)
+    notes = [*map(words.in_text, notes), *fields.pop("notes")]
     return fields | {
         "status": Status.WORSE if worse else Status.PASSED,
         "changes": () if is_repeat else _causes(changes, after),
@@ -176,6 +189,37 @@ def _verdict_fields(
         "held": still_held,
         "notes": tuple(dict.fromkeys(notes)),
     }
+
+
+def _as_compared(
+    ledger: Ledger, changes: Changes, config: ExperimentConfig, reference: str
+) -> dict[str, Any]:
+    """Return the fields with what `compare --against` shows, and write its figure."""
+    name = str(config.experiment.name)
+    findings = changes.findings
+    words = PointWords.of(changes.after)
+    answer = findings.answer.texts
+    worse = changes.regression.worse
+    # A result can also be worse without a test, for example if it has no value any more.
+    if worse and all(s.verdict != Verdict.WORSE for s in findings.answer.statements[:1]):
+        answer = list(dict.fromkeys([words.in_text(worse[0]), *answer]))
+    fields: dict[str, Any] = {"answer": tuple(answer), "notes": ()}
+    for table in findings.overview:
+        shown = Titles(changes.after).with_titles(with_factor_columns(table, words))
+        note = table.note and (
+            f"These are the {len(table.rows)} clearest changes. "
+            f"For more: quorumlab compare {name} --against {reference}"
+        )
+        rows = tuple((row.name, *row.cells) for row in shown.rows)
+        fields["table"] = ChangeTable(heads=tuple(shown.heads), rows=rows, note=note)
+    if config.output.plots:
+        drawn = draw_changes(changes, project_of(config, ledger.workspace))
+        fields |= {"caption": as_plain(drawn.caption), "notes": drawn.warnings}
+        folder = Workspace(ledger.workspace).experiment(name)
+        if drawn.contents:
+            with ResultFolder(folder).recording():
+                write_whole(folder / FIGURE, drawn.contents[".png"])
+    return fields
 
 
 def _references(good: Sequence[Night]) -> tuple[list[Held], list[str]]:
@@ -287,52 +331,15 @@ def read_night(workspace: Workspace, name: str) -> Night | None:
     Raises:
         WorkspaceError: the verdict file is damaged.
     """
-    file = workspace.experiment(name) / FILE
-    try:
-        night = Night.model_validate_json(file.read_bytes())
-    except FileNotFoundError:
-        return None
-    except ValueError as error:
-        raise WorkspaceError(
-            f"{file} is damaged. Restore it, or move it away to skip that experiment"
-        ) from error
-    return night.model_copy(update={"name": name})  # the experiment may have been renamed
-
-
-def publish_night(ledger: Ledger, night: Night) -> None:
-    """Add the verdict to the experiment's run in MLflow, if there is such a run.
-
-    Raises:
-        ServiceUnavailable: MLflow does not respond.
-    """
-    point = next(
-        (run.mlflow_run_id for run in ledger.runs_of(night.name) if run.mlflow_run_id), None
-    )
-    experiment = find_experiment(ledger, night.name)
-    tracking = TrackingConfig.model_validate(experiment.config["tracking"])
-    if point is None or tracking.kind == "off":
-        return
-    with mlflow_client(tracking, ledger.workspace) as client:
-        group = client.get_run(point).info.experiment_id
-        for run in owner_of(ledger, experiment, tracking, ledger.workspace).runs(client, group):
-            if run.data.tags.get("quorumlab.kind") == "experiment":
-                client.set_tag(run.info.run_id, "regression", str(night.status))
-                client.set_tag(
-                    run.info.run_id, "regression.summary", shortened(night.headline, MAX_TAG)
-                )
-                client.log_text(run.info.run_id, night.to_markdown(), "regression.md")
-                if night.slower or night.speed:
-                    client.set_tag(run.info.run_id, "regression.slower", bool(night.slower))
-                    folder = Workspace(ledger.workspace).experiment(night.name) / SPEED_FOLDER
-                    for file in sorted(folder.glob("*")):
-                        client.log_artifact(run.info.run_id, str(file), SPEED_FOLDER)
+    return verdict_of(workspace.experiment(name))
 
 
 def write_night(workspace: Workspace, night: Night) -> None:
-    """Store a verdict in its experiment's folder."""
+    """Store a verdict in its experiment's folder, and put it at the top of the report."""
     folder = workspace.experiment(night.name)
     with ResultFolder(folder).recording():
         write_whole(folder / FILE, night.model_dump_json(indent=2).encode())
+        lead_report(folder)
 
 
 def _good_nights(workspace: Workspace, ledger: Ledger, study: str) -> list[Night]:

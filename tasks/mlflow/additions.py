@@ -20,7 +20,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.mlflow.client import search_runs
 from quorumlab.tasks.mlflow.creation import OWN_RUN
-from quorumlab.tasks.mlflow.names import RESULT
+from quorumlab.tasks.mlflow.names import OUTCOME, RESULT
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient
@@ -65,6 +65,21 @@ def record_of(
     }
     parts = wrap(" ".join(sorted(hashes)), MAX_TAG)
     return {f"{WRITTEN}{number}": part for number, part in enumerate(parts)}
+
+
+def lead_description(client: MlflowClient, run: Run, lead: str) -> None:
+    """Put lines at the top of a run's description, in place of those of an earlier call.
+
+    They get a record of their own, so they are never taken for a user's, and a user's lines always stay.
+    """
+    key = f"{WRITTEN}lead"
+    earlier = run.data.tags.get(key, "").split()
+    lines = run.data.tags.get(NOTE, "").splitlines()
+    rest = "\n".join(line for line in lines if _hash("line", line) not in earlier).lstrip()
+    hashes = " ".join(_hash("line", line) for line in lead.splitlines() if line)
+    client.set_tag(run.info.run_id, key, " ".join([*earlier, hashes]))
+    client.set_tag(run.info.run_id, NOTE, f"{lead}\n\n{rest}")
+    client.set_tag(run.info.run_id, key, hashes)
 
 
 @dataclass(frozen=True)
@@ -126,12 +141,12 @@ def additions_to(
 
 
 def _is_result(run: Run, key: str) -> bool:
-    """Return whether a metric may be the `Result/` metric that was logged while the run was live.
+    """Return whether a metric may be a `Result/` or `Outcome/` metric that was logged while the run was live.
 
     The run's record (see the module docstring) cannot answer this, because the record of a live run
     lists no metrics.
     """
-    return SHOWN_BY in run.data.tags and key.startswith(RESULT)
+    return SHOWN_BY in run.data.tags and key.startswith((RESULT, OUTCOME))
 
 
 def lasting_metrics(run: Run) -> dict[str, float]:

@@ -18,7 +18,7 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.mlflow.additions import LIVE, has_room_for, record_of, tags_to_update
 from quorumlab.tasks.mlflow.content import Content
 from quorumlab.tasks.mlflow.creation import NewRun
-from quorumlab.tasks.mlflow.names import RESULT
+from quorumlab.tasks.mlflow.names import OUTCOME, RESULT
 from quorumlab.tasks.mlflow.owner import CONTENT, KIND, SUBJECT, Owner
 
 if TYPE_CHECKING:
@@ -83,7 +83,7 @@ class LiveRuns:
         candidates = (
             run
             for run in self._by_subject.get(content.subject, ())
-            if _opens_on_result(run, content)
+            if _opens_on_outcome(run, content)
         )
         return next((run for run in candidates if has_room_for(run, content.params)), None)
 
@@ -105,22 +105,22 @@ class LiveRuns:
         )
 
 
-def _opens_on_result(run: Run, content: Content) -> bool:
-    """Return whether MLflow's comparison page would open on the run's `Result/` metric, if any.
+def _opens_on_outcome(run: Run, content: Content) -> bool:
+    """Return whether MLflow's comparison page would open on an outcome, if the run is to have one.
 
     The page opens on the metric that was logged first. That metric is a progress count if the count
     was logged before any run had finished, when the metric names were still unknown.
     """
     wanted, first = (next(iter(metrics), "") for metrics in (content.metrics, run.data.metrics))
-    return not wanted.startswith(RESULT) or first in ("", wanted)
+    return not wanted.startswith(OUTCOME) or not first or first.startswith(OUTCOME)
 
 
 def _is_shown_live(key: str, run: Run | None) -> bool:
-    """Return whether `key` is a `Result/` metric that the live run already has.
+    """Return whether `key` is a `Result/` or `Outcome/` metric that the live run already has.
 
     For such a metric, `_last_values` appends the final value to the existing curve.
     """
-    return run is not None and key.startswith(RESULT) and key in run.data.metrics
+    return run is not None and key.startswith((RESULT, OUTCOME)) and key in run.data.metrics
 
 
 def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]]:
@@ -131,6 +131,8 @@ def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]
     """
     final: Mapping[str, float] = {
         **counts(Counter(record.state for record in content.records)),
+        # A live run cannot know which outcomes will be chosen, so it shows its first metric as one.
+        **{OUTCOME + key: value for key, value in content.metrics.items()},
         **content.metrics,
         **{MEAN + key: value for key, value in content.metrics.items()},
     }
@@ -139,7 +141,7 @@ def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]
     return [
         (last.key, final.get(last.key, math.nan), now, max(step, last.step + 1))
         for last in run.data.to_proto().metrics
-        if last.key.startswith((RESULT, MEAN))
+        if last.key.startswith((OUTCOME, RESULT, MEAN))
         or last.key in (FINISHED, FAILED)
         or (last.key == PLANNED and not content.lacks_runs)
     ]

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 import math
-import re
 import statistics
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -31,7 +30,6 @@ from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, mlflow_keys
-from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.mlflow.curves import (
     BOUNDS,
     FEW_POINTS,
@@ -44,12 +42,12 @@ from quorumlab.tasks.mlflow.curves import (
 )
 from quorumlab.tasks.mlflow.descriptions import first_error, own_parameters, with_error
 from quorumlab.tasks.mlflow.names import (
-    HASH,
-    OWN,
+    LABEL,
     RESULT,
     STARTED,
     first_result,
     outcome_keys,
+    run_names,
     settings_of,
 )
 from quorumlab.tasks.outcome import Outcome
@@ -174,7 +172,7 @@ def contents_of(
     conclusion = outcome.conclusion
     whole = partial(
         Content,
-        name=_name_of(experiment, list(params.values())[: None if conclusion.is_sample else 1]),
+        name=experiment.name,
         kind="experiment",
         records=results.records,
         metrics=conclusion.metrics,
@@ -194,10 +192,11 @@ def contents_of(
     point_curves = _Curves(steps_of, [records for _, records in shown], rows)
     first_metric = first_result(results.meanings.main(keys), results.records[0])
     measured = conclusion.outcomes or results
-    keys_by_outcome = _outcome_keys(measured)
+    keys_by_outcome = _outcome_keys(measured) or outcome_keys(filter(None, [first_metric]))
+    names = run_names(results.records)
     points = [
         Content(
-            name=records[0].label,
+            name=names[records[0].label],
             kind="point",
             records=records,
             params=params[index],
@@ -206,6 +205,7 @@ def contents_of(
                 flat_intervals(results.points[index], keys), keys.get(first_metric or "")
             ),
             tags=settings[index].tags
+            | {LABEL: records[0].label}
             | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
             parent=WHOLE,
             curves=partial(point_curves.values, number),
@@ -223,6 +223,7 @@ def contents_of(
         for n, run in enumerate(runs)
     ]
     tags = _common_items(point.tags for point in points)
+    tags.pop(LABEL, None)
     metrics = dict.fromkeys(keys_by_outcome.values(), math.nan)  # see `names.py` for the reason
     metrics |= _means_over(points, [RESULT + keys.get(first_metric or "", "")]) | dict(
         conclusion.metrics
@@ -269,29 +270,11 @@ def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]
     )
 
 
-def _name_of(experiment: Experiment, params: Sequence[Mapping[str, str]]) -> str:
-    """Return the name of an experiment's MLflow run.
-
-    If the experiment's name was generated, the start time and the swept settings are prepended.
-    """
-    title = experiment.config.get("experiment", {}).get("title", "")
-    if not re.fullmatch(rf"{re.escape(title)}-[0-9a-f]{{8}}", experiment.name):
-        return experiment.name
-    common_params = _common_items(params)
-    swept = ", ".join(
-        key.removeprefix(OWN)
-        for key in params[0]
-        if key not in common_params and not HASH.fullmatch(params[0][key])
-    )
-    began = time.strftime("%b %d %H:%M", time.localtime(experiment.created_at))
-    return " ".join(filter(None, [began, shortened(swept), f"({experiment.name})"]))
-
-
-def outline_of_point(first: RunRecord) -> Content:
+def outline_of_point(first: RunRecord, name: str) -> Content:
     """Return the content of a point that has no results yet, given the point's first run."""
     params = settings_of({0: first})[0].params
     note = own_parameters(params)
-    return Content(first.label, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
+    return Content(name, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
 
 
 def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool) -> Content:

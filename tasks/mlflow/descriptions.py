@@ -63,8 +63,8 @@ def _within_limit(note: str) -> str:
     return note[:MAX_NOTE].rpartition("\n")[0] + "\n\nThe rest is in `report.html`."
 
 
-def describe_experiment(outcome: Outcome) -> str:
-    """Return the Markdown description of the experiment's run: the answer and the run counts."""
+def describe_experiment(outcome: Outcome, pages: Mapping[str, str] | None = None) -> str:
+    """Return the Markdown description of the experiment's run: links to other `pages`, the answer and counts."""
     counts = outcome.counts
     validation = outcome.validation
     comparison = outcome.comparison
@@ -78,6 +78,7 @@ def describe_experiment(outcome: Outcome) -> str:
     figure = outcome.figure
     address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
     parts = [
+        " · ".join(f"[{title}]({address})" for title, address in (pages or {}).items()),
         findings_in_markdown(outcome.conclusion, "**{}**", address),
         text,
         first_error(outcome.results.records),

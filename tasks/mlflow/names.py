@@ -12,14 +12,14 @@ such as `quorumlab.code`, which scripts read as well.
 
 All metrics are logged too, because scripts search for `cpu_seconds` and `live/finished`. To make
 the plots show an outcome instead, outcomes are logged with names like `Outcome/ill.max`, which sort
-before those metrics. `Result/ill` is a copy of the first metric's last value. It sorts directly
-after the outcomes, so it is plotted by default for models without outcomes, such as the built-in
-model.
+before those metrics. A model without outcomes, such as the built-in one, has its first metric there.
+`Result/ill` is a copy of the first metric's last value, which scripts of earlier releases read.
 
 MLflow includes a parent run when it compares the children, so the experiment's run needs these
 metrics too. That parent run's outcomes are NaN, which the plots omit. If they were numbers, the
-parent would be drawn as an extra point at the highest value of each swept parameter. The parent's
-`Result/ill` is the mean over its points, as in earlier releases.
+parent would be drawn as an extra point at the highest value of each swept parameter. So every run
+logs an outcome first, also while it is live. The parent's `Result/ill` is the mean over its points, as in
+earlier releases.
 
 Parameters are not copied under a name that sorts first, because the parallel coordinates plot would
 show both the original and the copy. Parameters cannot be renamed either, because users' scripts
@@ -31,16 +31,18 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.metrics.expressions import MISSING, parse_expression, parse_threshold
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.slices import PART
 from quorumlab.sim_core.text.escaping import mlflow_keys
+from quorumlab.sim_core.text.messages import shortened
 
 OWN = "parameters."
 RESULT = "Result/"
@@ -50,10 +52,13 @@ STARTED = "started"
 """Parameter with the experiment's start time, which distinguishes the points of two sweeps."""
 TAG = "quorumlab."
 OF_THE_RUN = re.compile(
-    "experiment|kind|workspace|subject|content|state|run_key|replaced_by|lacks_files"
+    "experiment|kind|workspace|subject|content|state|run_key|replaced_by|lacks_files|label"
     "|commit|uncommitted_changes|model_version"
 )
 """Matches the names of quorumlab's tags that do not represent settings."""
+LABEL = f"{TAG}label"
+SHOWN_OF_A_NAME = 14
+"""About so many characters of a nested run's name fit into MLflow's list."""
 UNSET = ("null", "", "[]", "{}")
 
 
@@ -111,6 +116,24 @@ def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> di
         if key.startswith(TAG) and not OF_THE_RUN.fullmatch(name):
             settings[name] = text
     return settings
+
+
+def run_names(runs: Sequence[RunRecord]) -> dict[str, str]:
+    """Return the name of each point's run, by label.
+
+    That is the label. Only if MLflow's list would cut different labels to the same beginning, the values go
+    first, as in `5, 2 (delivery_interval-5_reorder_threshold-2)`.
+    """
+    words = PointWords.of(runs)
+    if len({label[:SHOWN_OF_A_NAME] for label in words.places}) == len(words.places):
+        return {label: label for label in words.places}
+    names = {}
+    for label, (name, values) in words.pieces.items():
+        start = ", ".join(
+            filter(None, [*(shortened(text, SHOWN_OF_A_NAME) for _, text in values), name])
+        )
+        names[label] = f"{shortened(start, 100)} ({label})" if values else label
+    return names
 
 
 def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:

@@ -33,7 +33,6 @@ from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
-from urllib.parse import unquote, urlsplit
 
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import TrackingConfig
@@ -65,6 +64,7 @@ from quorumlab.tasks.mlflow.creation import (
     add_texts,
     create_run,
     end_run,
+    local_folder,
 )
 from quorumlab.tasks.mlflow.database import DATABASE, FILES
 from quorumlab.tasks.mlflow.groups import (
@@ -226,7 +226,7 @@ def publish_experiment(
         replaceable.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
         for old, successor in _successors(replaceable, contents, ids, earlier_labels):
             _retire(target, old, successor, settings)
-    point_ids = {point.name: ids[point.subject] for point in points}
+    point_ids = {point.records[0].label: ids[point.subject] for point in points}
     return Published(point_ids, ids[whole.subject], problems)
 
 
@@ -368,6 +368,9 @@ def _successors(
     quorumlab 0.1, which have no tag that identifies their point.
     """
     ids_by_name = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
+    ids_by_name |= {
+        f"point {c.records[0].label}": ids[c.subject] for c in contents if c.kind == "point"
+    }
     current = set(ids.values())
     for run in runs:
         if run.info.run_id not in current:
@@ -468,7 +471,6 @@ def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
     """
     for run in runs:
         client.delete_run(run.info.run_id)
-        address = urlsplit(run.info.artifact_uri)
-        files = Path(unquote(address.path))
-        if address.scheme in ("file", "") and files.is_relative_to(workspace.absolute() / FILES):
+        files = local_folder(run.info) or Path(run.info.artifact_uri)
+        if files.is_relative_to(workspace.absolute() / FILES):
             shutil.rmtree(files.parent, ignore_errors=True)

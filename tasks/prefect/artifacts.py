@@ -1,120 +1,50 @@
-"""Progress and results as artifacts in Prefect's UI."""
+"""Results as artifacts in Prefect's UI: of an experiment that has ended, and of one that was stopped."""
 
 from __future__ import annotations
 
 import base64
-import contextvars
 import json
 import logging
-import threading
-import time
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
-
-import httpx
-from prefect.artifacts import create_progress_artifact, update_progress_artifact
 
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, probability
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.errors import PrefectUnseen
+from quorumlab.sim_core.findings.failures import failures_of
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.runs.activity import Activity
-from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.sim_core.findings.point_tables import with_factor_columns
+from quorumlab.sim_core.findings.point_words import PointWords
+from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
+from quorumlab.sim_core.text.doubts import UNFINISHED
+from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
+from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.prefect.answer_artifact import PROGRESS, keep_for_programs, show_answer
+from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_answer
+from quorumlab.tasks.prefect.progress_artifact import ProgressArtifact as ProgressArtifact
+from quorumlab.tasks.report.figure_functions import Drawn
 from quorumlab.tasks.report.markdown import findings_in_markdown
+from quorumlab.tasks.report.so_far import SoFar
 from quorumlab.tasks.report.study_figures import captions_in
+from quorumlab.tasks.session import IN_PREFECT, REPORT, Session
 
 LOG = logging.getLogger("quorumlab")
-UPDATE_SECONDS = 3.0
-CLOSE_SECONDS = 5.0
 MAX_FIGURES = 6
 MAX_VERDICTS = 500
 MAX_FIGURE_BYTES = 500_000
 MAX_SENTENCES = 20
 MAX_PROBLEMS = 200
+MAX_RUNS_AT_STOP = 20_000
+"""The answer of a larger experiment would delay its stop."""
 MAX_COLUMNS = 4
 """With at most this many points, each point is a column of the results table instead of a row."""
-MIN_LINE_SECONDS = 10.0
-"""Minimum time between two progress lines in the log."""
-MAX_LINE_SECONDS = 600.0
-"""Maximum time between two progress lines in the log."""
 MAX_ROWS = 50
 """Maximum number of rows in a table in the answer."""
 TOO_WIDE = ("in words", "variance saved")
 """Columns of the verdict table that are omitted from the answer for lack of space."""
-MAX_EXECUTING = 20
-
-
-class ProgressArtifact:
-    """A progress bar in Prefect's UI, updated every few seconds by a thread."""
-
-    def __init__(self, total_steps: int, log: Log = LOG) -> None:
-        self._total = max(total_steps, 1)
-        self._log = log
-        self._percent = 0.0
-        self._description = ""
-        self._began = time.monotonic()
-        self._next_line = MIN_LINE_SECONDS
-        self._has_steps = False
-        self._closed = threading.Event()
-        run = contextvars.copy_context().run
-        self._thread = threading.Thread(target=run, args=(self._send,), daemon=True)
-        self._thread.start()
-
-    def show(self, done_steps: int, total_steps: int | None = None) -> None:
-        """Show the number of committed steps. A new round may pass a new total."""
-        self._total = total_steps or self._total
-        self._percent = float(100 * min(done_steps, self._total) // self._total)
-        if done_steps and not self._has_steps:  # log the first steps immediately
-            self._has_steps = True
-            self._next_line = 0.0
-
-    def describe(self, activity: Activity, n_failed: int) -> None:
-        """Show the executing runs next to the bar, and log a summary periodically.
-
-        The log is the first tab that the flow run's page shows.
-        """
-        summary = f"{n_failed:,} failed, {activity}" if n_failed else str(activity)
-        runs = (
-            f"run {execution.run_keys[0][:12]} {execution}"
-            for execution in activity.executing[:MAX_EXECUTING]
-        )
-        self._description = "\n".join([summary, "", *(f"- {for_markdown(run)}" for run in runs)])
-        if (seconds := time.monotonic() - self._began) >= self._next_line:
-            self._next_line = seconds + min(max(seconds, MIN_LINE_SECONDS), MAX_LINE_SECONDS)
-            self._log.info("%.0f %% of the steps are done; %s", self._percent, summary)
-
-    def close(self) -> None:
-        """Send the final value, unless the server takes too long."""
-        self._description = self._description and "No run is executing any more."
-        self._closed.set()
-        self._thread.join(CLOSE_SECONDS)
-
-    def _send(self) -> None:
-        artifact: Any = None
-        shown = (-1.0, "")
-        is_last = False
-        while not is_last:
-            is_last = self._closed.is_set()
-            percent = self._percent
-            text = self._description
-            try:
-                if artifact is None:
-                    artifact = create_progress_artifact(percent, key=PROGRESS)
-                elif (percent, text) != shown:
-                    update_progress_artifact(artifact, percent, text or None)
-            except httpx.HTTPError as error:
-                self._log.warning("%s", PrefectUnseen(what="progress", reason=repr(error)))
-            except RuntimeError:  # the server took too long: the flow's client has been closed
-                if not self._closed.is_set():
-                    raise
-            shown = percent, text
-            self._closed.wait(UPDATE_SECONDS)
 
 
 def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | None = None) -> None:
@@ -147,31 +77,95 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
         count += f". Simulated by {outcome.effort.executor}"
     parts = [f"# {name}", f"{count}.", findings_markdown, *_further_figures(outcome)]
     if lost := [record for record in outcome.results.records if record.state != "finished"]:
-        problems = _problems(lost[:MAX_PROBLEMS])
-        text = "\n".join(["# Runs without a result", *problems])
+        text = "\n".join(["# Runs without a result", *_problems(lost[:MAX_PROBLEMS])])
         keep_for_programs("problems", text, "Runs that did not finish")
-        parts += ["## Runs without a result", "\n".join(problems[:MAX_SENTENCES])]
-        parts += _left_out(len(lost) - MAX_SENTENCES)
-    link_lines = [f"- [{title}]({address})" for title, address in (links or {}).items()]
-    link_lines.append(f"- `experiments/{name}/report.html` in the workspace")
-    parts.append("\n".join(link_lines))
+        parts += _failures(outcome.results.records)
+    parts.insert(2, _link_line(links or {}))
+    parts.append(f"The report is `experiments/{name}/report.html` in the workspace.")
     keep_for_programs("summary", "\n\n".join(filter(None, parts)))
-    for key, title, rows in _tables(outcome.conclusion):
+    for key, title, rows in _for_programs(outcome.conclusion):
         keep_for_programs(key, json.dumps(rows), f"{name}: {title}")
-        parts += [f"### {title[:1].upper()}{title[1:]}", _as_table(rows[:MAX_ROWS])]
-        parts += _left_out(len(rows) - MAX_ROWS)
+    parts += _tables(outcome.conclusion, outcome.results.records)
     show_answer("\n\n".join(filter(None, parts)), f"**Answer:** {headline}")
+
+
+def show_stop(session: Session, log: Log) -> None:
+    """Say what a stopped experiment keeps and how to continue it, and show its answer so far.
+
+    The short text goes first, since the process is killed if it takes long to end.
+
+    Raises:
+        httpx.HTTPError: the server does not respond.
+    """
+    name = session.name
+    counts = run_counts(session.ledger, name)
+    kept = kept_in_words(counts)
+    advice = f"To continue, press Retry on this flow run, or run: quorumlab resume {name}"
+    place = session.pages.get(REPORT, f"quorumlab status {name}")
+    log.info("%s is stopped. %s. Results so far: %s\n%s", name, kept, place, advice)
+    parts = [f"# {name}: stopped", f"{kept}. {for_markdown(advice)}", _link_line(session.pages)]
+    show_answer("\n\n".join(parts), f"**Stopped:** {kept}")
+    if not counts.finished or counts.runs > MAX_RUNS_AT_STOP:
+        return
+    so_far = SoFar(session.ledger, name)
+    found = so_far.findings
+    found = replace(found, warnings=[each for each in found.warnings if each.code != UNFINISHED])
+    first = next((each for each in so_far.figures().drawn.values() if each.contents), Drawn())
+    picture = first.contents.get(".png", b"")
+    address = _data_url(picture) if isinstance(picture, bytes) else ""
+    parts.append(
+        findings_in_markdown(found, "## Provisional: {}", address, as_plain(first.caption))
+    )
+    parts += [*_failures(so_far.results.records), *_tables(found, so_far.results.records)]
+    headline = for_markdown(next(iter(found.answer.texts), kept))
+    show_answer("\n\n".join(filter(None, parts)), f"**Provisional answer:** {headline}")
+
+
+def _link_line(links: Mapping[str, str]) -> str:
+    return " · ".join(f"[{title}]({url})" for title, url in links.items() if title != IN_PREFECT)
+
+
+def _failures(records: Sequence[RunRecord]) -> list[str]:
+    lines = [f"- {for_markdown(text)}" for text in failures_of(records)]
+    return ["## Runs without a result", "\n".join(lines)] if lines else []
+
+
+def _tables(findings: Findings, records: Sequence[RunRecord]) -> Iterator[str]:
+    """Yield the tables for a reader, in Markdown.
+
+    A sweep is answered by its factors, so it gets no verdicts against a corner of its grid.
+    """
+    words = PointWords.of(records)
+    tables = [with_factor_columns(table, words) for table in findings.overview]
+    comparison = findings.comparison
+    if comparison is not None and comparison.comparisons and not comparison.is_sweep:
+        rows = verdict_rows(comparison.of_outcomes)
+        heads = ["point", *(head for head in rows[0] if head not in ("point", *TOO_WIDE))]
+        cells = [Row(row["point"], [row[head] for head in heads[1:]]) for row in rows]
+        title = f"Points compared with {words.words(comparison.baseline)}"
+        tables.append(with_factor_columns(ReportTable(title, heads, cells), words))
+    for table in tables:
+        shown = table.turned() if table.columns_are and len(table.rows) <= MAX_COLUMNS else table
+        yield f"### {for_markdown(table.title)}"
+        yield markdown_table(shown.heads, ([row.name, *row.cells] for row in shown.rows[:MAX_ROWS]))
+        if shown.rows[MAX_ROWS:]:
+            yield f"{len(shown.rows) - MAX_ROWS:,} more are left out here."
 
 
 def inline_figure(outcome: Outcome) -> str:
     """Return the answer's chart as a data URL, because Prefect does not serve files."""
-    return "" if outcome.figure is None else _as_data_url(outcome.figure)
+    return "" if outcome.figure is None else as_data_url(outcome.figure)
 
 
-def _as_data_url(picture: Path) -> str:
-    if not picture.is_file() or picture.stat().st_size > MAX_FIGURE_BYTES:
+def as_data_url(picture: Path) -> str:
+    """Return a PNG file as a URL, or an empty string if it is missing or too large."""
+    return _data_url(picture.read_bytes()) if picture.is_file() else ""
+
+
+def _data_url(png: bytes) -> str:
+    if not png or len(png) > MAX_FIGURE_BYTES:
         return ""
-    return f"data:image/png;base64,{base64.b64encode(picture.read_bytes()).decode()}"
+    return f"data:image/png;base64,{base64.b64encode(png).decode()}"
 
 
 def _further_figures(outcome: Outcome) -> Iterator[str]:
@@ -181,7 +175,7 @@ def _further_figures(outcome: Outcome) -> Iterator[str]:
     """
     for name in outcome.conclusion.figure_files[1:MAX_FIGURES] if outcome.folder else ():
         picture = Path(outcome.folder or "", name)
-        address = _as_data_url(picture)
+        address = as_data_url(picture)
         if address:
             yield f"![{for_markdown(picture.stem)}]({address})"
             yield for_markdown(_caption(outcome, picture))
@@ -193,8 +187,8 @@ def _caption(outcome: Outcome, picture: Path | None) -> str:
     return captions_in(outcome.folder).get(picture.stem, "")
 
 
-def _tables(findings: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:
-    """Yield the key, the title and the rows of each table, in Markdown."""
+def _for_programs(findings: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:
+    """Yield the key, the title and the rows of each table, in Markdown. Here, points have their labels."""
     for number, table in enumerate(findings.overview, 1):
         key = "results" if number == 1 else f"results-{number}"
         yield key, for_markdown(table.title), _as_markdown(table_rows(table))
@@ -209,19 +203,6 @@ def _problems(records: Sequence[RunRecord]) -> list[str]:
         f"- `{r.run_id[:12]}` ({for_markdown(r.label)}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
         for r in records
     ]
-
-
-def _left_out(n_rows: int) -> list[str]:
-    return [f"{n_rows:,} more are left out here."] if n_rows > 0 else []
-
-
-def _as_table(rows: list[dict[str, str]]) -> str:
-    if not rows:
-        return ""
-    heads = [head for head in rows[0] if head not in TOO_WIDE]
-    lines = [map(for_markdown, heads), ["---"] * len(heads)]
-    lines += [[row[head] for head in heads] for row in rows]
-    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
 
 
 def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:

@@ -39,6 +39,8 @@ IS_DONE = "quorumlab.experiment_is_done"
 
 For example, the flow run of a scheduled study goes on to compute a verdict.
 """
+OWN_NAME = "quorumlab.name"
+"""The label with the name that quorumlab has given to a flow run."""
 PAGE = 200
 OPEN = [StateType.RUNNING, StateType.PENDING, StateType.CRASHED, StateType.CANCELLING]
 CANCELLED = [StateType.CANCELLING, StateType.CANCELLED]
@@ -71,6 +73,24 @@ def mark_flow_run(workspace: Path, experiment: str | None = None) -> None:
     if _current_flow_run() is not None:
         experiment_labels = {} if experiment is None else {EXPERIMENT: experiment, IS_DONE: False}
         _set_labels({MARK: provide_identity(workspace).id, **experiment_labels})
+
+
+def name_flow_run(name: str) -> None:
+    """Give the current flow run the name of its experiment.
+
+    Raises:
+        httpx.HTTPError: the server does not respond.
+    """
+    if (run := _current_flow_run()) is not None and run.name != name:
+        _set_labels({OWN_NAME: name})
+        with get_client(sync_client=True) as client:
+            client.update_flow_run(run.id, name=name)
+
+
+def has_own_name() -> bool:
+    """Return whether an earlier try of the current flow run has named it."""
+    run = _current_flow_run()
+    return run is not None and (run.labels or {}).get(OWN_NAME) == run.name
 
 
 def mark_experiment_done() -> None:

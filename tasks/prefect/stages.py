@@ -6,6 +6,7 @@ The wrapped functions are in separate modules, so that `orchestrator=none` does 
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any
@@ -34,6 +35,9 @@ from quorumlab.tasks.validate import validate as _validate
 from quorumlab.tasks.write_results import write_results as _write_results
 
 STATE_LINES = ("Finished in state", "Task run failed with state")
+STOP_LINE = re.compile(
+    r"Crash detected! Execution was (aborted by an? \w+ signal|cancelled by)|Finished in state Running"
+)
 
 
 def _stage(name: str, function: Callable[P, Result]) -> Task[P, Result]:
@@ -93,8 +97,10 @@ def is_worth_reading(record: logging.LogRecord) -> bool:
     """Return whether to keep a log record.
 
     Drops Prefect's state messages for quorumlab's tasks, and the tracebacks of `QuorumlabError`s,
-    whose messages are self-explanatory.
+    whose messages are self-explanatory. A stop is no crash, and has a message of its own.
     """
+    if STOP_LINE.match(str(record.msg)):
+        return False
     if record.exc_info and isinstance(record.exc_info[1], QuorumlabError):
         return False
     is_ours = getattr(record, "task_name", None) in {t.name for t in (*STAGES, simulate_in_batch)}

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.tasks.report.page import template
+from quorumlab.tasks.report.templates import template
 
 MAX_ROWS = 12
 

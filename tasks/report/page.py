@@ -7,13 +7,11 @@ expressions without `eval`.
 
 from __future__ import annotations
 
-import base64
-import hashlib
 import json
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property
+from functools import cached_property
 from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -23,28 +21,29 @@ from quorumlab.sim_core.analysis.comparison.explanations import (
     explanations,
 )
 from quorumlab.sim_core.analysis.comparison.factors import point_results
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.charts.browser import vega_script
+from quorumlab.sim_core.findings.failures import failures_of
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import MARKS
 from quorumlab.sim_core.findings.of_study import FIGURES
-from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of
+from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of, with_factor_columns
+from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.system.machine import shell
-from quorumlab.sim_core.text.math_titles import as_plain
+from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.tasks.report.methods import Methods, methods_of
+from quorumlab.tasks.report.night_pages import verdict_in
 from quorumlab.tasks.report.origin import Origin, origin_of
+from quorumlab.tasks.report.templates import FOLDER, template
 
 if TYPE_CHECKING:  # they are slow to import, or need `quorumlab[all]`
-    from jinja2 import Template
-
     from quorumlab.sim_core.findings.charts.gallery import Gallery
     from quorumlab.sim_core.findings.charts.theme import Drawing
     from quorumlab.sim_core.ledger.tables import Experiment
@@ -52,7 +51,6 @@ if TYPE_CHECKING:  # they are slow to import, or need `quorumlab[all]`
 MAX_SENTENCES = 12
 MAX_GAPS = 50
 APPENDIX = "Resources"
-FOLDER = Path(__file__).parent
 
 
 @dataclass(frozen=True)
@@ -69,6 +67,15 @@ class ReportData:
     """Notes on how a table from another program was read."""
     plot_command: str = ""
     """The beginning of a command that draws a chart of these runs."""
+    verdict: str = ""
+    """For a scheduled experiment, the HTML that leads its page (`night_pages.py`)."""
+    notes: Sequence[str] = ()
+    """What this page leaves out."""
+
+    @cached_property
+    def words(self) -> PointWords:
+        """Names the points by their values."""
+        return PointWords.of(self.records)
 
     @cached_property
     def titles(self) -> Titles:
@@ -103,30 +110,10 @@ def report_data(
     origin = origin_of(experiment, config, workspace, counts)
     methods = methods_of(found, records, config, origin)
     command = shell.join(["quorumlab", "plot", experiment.name])
+    verdict = verdict_in(Workspace(workspace).experiment(experiment.name))
     return ReportData(
-        experiment.name, [origin], results.labels, records, found, methods, (), command
+        experiment.name, [origin], results.labels, records, found, methods, (), command, verdict
     )
-
-
-@cache
-def template(name: str = "report") -> Template:
-    """Return the compiled template of a page."""
-    from jinja2 import Environment
-
-    environment = Environment(autoescape=True, trim_blocks=True)
-    environment.filters |= {
-        "percent": percent,
-        "plain": plain,
-        "digest": _digest,
-        "as_plain": as_plain,
-    }
-    environment.policies["json.dumps_kwargs"] = {"separators": (",", ":"), "allow_nan": False}
-    return environment.from_string((FOLDER / f"{name}.html.jinja").read_text("utf-8"))
-
-
-def _digest(text: str) -> str:
-    """Return the hash of a style or script, in the syntax of a content security policy."""
-    return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
 def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
@@ -165,6 +152,10 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     is_explored = (
         lead is not None and lead.name.startswith(("over_", "map_")) and not findings.figure_files
     )
+
+    def as_shown(table: ReportTable) -> ReportTable:
+        return subject.titles.with_titles(with_factor_columns(table, subject.words))
+
     return template().render(
         figures=figures,
         subject=subject,
@@ -174,7 +165,11 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         views=views,
         scripts=[*scripts, _read_asset("sorting.js")],
         style=style,
-        found=replace(findings, tables=subject.tables),
+        found=replace(findings, tables=list(map(as_shown, findings.tables))),
+        words=subject.words,
+        is_provisional=any(doubt.code == UNFINISHED for doubt in findings.warnings),
+        doubts=[doubt for doubt in findings.warnings if doubt.code != UNFINISHED],
+        failures=failures_of(subject.records),
         marks=MARKS,
         max_findings=MAX_SENTENCES,
         tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)
@@ -184,7 +179,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         sections=sections,
         appendix=appendix,
         explanations=[*(explanations(report) if report else ()), *findings.footnotes],
-        gaps=_gaps(subject),
+        gaps=list(map(subject.words.in_text, _gaps(subject))),
         min_mean=MIN_MEAN,
         power=POWER,
         version=version("quorumlab"),

@@ -127,7 +127,7 @@ def draw_figures(
     request = Request(experiment, workspace.absolute(), project, config.figure_functions, origin)
     try:
         of_functions = FUNCTIONS.begin(request)
-        drawn = dict(_of_descriptions(config, source, project, origin)) | dict(of_functions)
+        drawn = dict(draw_descriptions(config, source, project, origin)) | dict(of_functions)
     finally:
         FUNCTIONS.close()
     warnings = [
@@ -138,14 +138,22 @@ def draw_figures(
     return StudyFigures({for_file(n, drawn): drawn[n] for n in config.named_figures}, warnings)
 
 
-def _of_descriptions(
-    config: ExperimentConfig, source: Source, project: Path, origin: str
+def draw_descriptions(
+    config: ExperimentConfig,
+    source: Source,
+    project: Path,
+    origin: str,
+    suffixes: Sequence[str] = SUFFIXES,
 ) -> Iterator[tuple[str, Drawn]]:
+    """Yield each figure that the study describes with fields, by name."""
     for name, figure in figures_of(config).items():
         from quorumlab.sim_core.findings.figures.tabulate import tables_of  # slow
 
         try:
-            yield name, draw_tables(tables_of(figure, source), project, f"{name}: {origin}")
+            yield (
+                name,
+                draw_tables(tables_of(figure, source), project, f"{name}: {origin}", suffixes),
+            )
         except UserError as error:
             yield name, Drawn(warnings=[str(error)])
 

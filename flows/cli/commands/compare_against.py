@@ -28,8 +28,11 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.tasks.history.changes import changes_since, has_design
+from quorumlab.tasks.report.before_and_now import draw_changes
+from quorumlab.tasks.report.figure_functions import project_of
 from quorumlab.tasks.report.origin import origin_of
 from quorumlab.tasks.report.page import ReportData, write_report
+from quorumlab.tasks.report.study_figures import StudyFigures
 
 
 def compare_against(
@@ -117,7 +120,11 @@ def compare_against(
         page = ReportData(
             f"{new} against {old}", origins, results.labels, results.records, findings
         )
-        write_report(page, {}, html_file)
+        project = project_of(readable_config(experiments[1]), ledger.workspace)
+        drawn = draw_changes(changes, project)
+        pictures = StudyFigures({"changes": drawn}, []).pictures
+        page = replace(page, notes=drawn.warnings)
+        write_report(page, {"Changes": pictures} if pictures else {}, html_file)
         console.print(f"report: {html_file}", soft_wrap=True, markup=False)
     rows = tuple(
         replace(c, point=f"{new}/{c.point}", baseline=f"{old}/{partners[c.point]}")

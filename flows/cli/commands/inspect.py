@@ -13,7 +13,6 @@ from pathlib import Path
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
-from rich.markup import escape
 from rich.progress import track
 from rich.table import Table
 
@@ -21,6 +20,7 @@ from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan, stored_spec
 from quorumlab.flows.terminal.experiments import show_list
 from quorumlab.flows.terminal.tables import at_a_glance
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -28,6 +28,7 @@ from quorumlab.sim_core.errors import (
     ValidationFailed,
     WorkspaceError,
 )
+from quorumlab.sim_core.findings.failures import failures_of
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
@@ -35,7 +36,7 @@ from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of, readable_config
-from quorumlab.sim_core.ledger.run_queries import parts_of
+from quorumlab.sim_core.ledger.run_queries import HAS_ERROR, has_run, parts_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
@@ -55,7 +56,6 @@ from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_terminal, printable
-from quorumlab.sim_core.text.messages import once_in_full
 from quorumlab.tasks.report.json_files import reading_json
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 
@@ -133,6 +133,12 @@ def _provisional_means(ledger: Ledger, experiment: Experiment) -> ReportTable | 
     return questions_of(readable_config(experiment)).provisional(History(ledger, experiment))
 
 
+def _failures(ledger: Ledger, name: str) -> list[str]:
+    if not has_run(ledger, name, HAS_ERROR):
+        return []
+    return failures_of(collect_results(ledger, name, with_series=False).records, in_full=True)
+
+
 def _list_runs(
     experiment: Experiment, rows: Sequence[RunRow], resumes: Mapping[str, int], console: Console
 ) -> None:
@@ -181,6 +187,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         state = state_of(ledger, experiment)
         advice = "" if state == State.RUNNING else way_back(ledger, experiment)
         means = None if state == State.FINISHED else _provisional_means(ledger, experiment)
+        failures = _failures(ledger, name)
         # Read the runs after computing the means, so that two copies of the runs are never in
         # memory at the same time.
         rows = ledger.runs_of(name)
@@ -206,11 +213,8 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         console.print(
             f"and {len(rows) - MAX_LISTED:,} more; for all: quorumlab status {name} | less"
         )
-    seen_errors = set[str]()
-    for row in listed:
-        if row.error:
-            reason = escape(once_in_full(row.error, seen_errors))
-            console.print(f"{row.run_key[:12]} {row.state}: {reason}")
+    for line in "\n".join(failures).splitlines():
+        console.print(for_terminal(line), soft_wrap=True)
     states = Counter(row.state for row in rows)
     console.print(", ".join(f"{n} {state}" for state, n in sorted(states.items())))
     if means is not None:

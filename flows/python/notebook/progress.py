@@ -18,7 +18,7 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.page import template
+from quorumlab.tasks.report.templates import template
 from quorumlab.tasks.session import Session
 
 CELL_ENDED = "post_run_cell"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import statistics
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
@@ -49,7 +49,7 @@ from quorumlab.tasks.mlflow.creation import end_run
 from quorumlab.tasks.mlflow.descriptions import with_error
 from quorumlab.tasks.mlflow.groups import follow_renames, provide_group
 from quorumlab.tasks.mlflow.live.tally import PointTally, Tally
-from quorumlab.tasks.mlflow.names import RESULT, first_result
+from quorumlab.tasks.mlflow.names import RESULT, first_result, outcome_keys, run_names
 from quorumlab.tasks.mlflow.owner import BEGAN, KIND, Owner, owner_of
 from quorumlab.tasks.mlflow.reminders import Reminder
 
@@ -87,6 +87,7 @@ class Display:
         self._sent: dict[int, Mapping[str, float]] = {}
         self._waiting: dict[int, None] = {}
         """An ordered set of the points to send. In each, a run has ended since it was last sent."""
+        self._names: dict[str, str] = {}
         self._showing_error: set[str] = set()
         """The IDs of the MLflow runs whose description already shows an error."""
 
@@ -102,7 +103,7 @@ class Display:
             return
         keys = tally.main_keys()
         due = {index: self._point_metrics(index, keys) for index in self._next_points()}
-        whole = self._result_metric(list(tally.points.values()), keys) | counts(tally.states)
+        whole = self._first_metrics(None, keys) | counts(tally.states)
         whole[PLANNED] = n_planned
         if whole != self._sent.get(WHOLE):
             due = {WHOLE: whole} | due
@@ -132,16 +133,16 @@ class Display:
         if not any(point.states[state] for state in ENDED):
             return {}
         means = {MEAN + key: point.means.get(name, math.nan) for name, key in keys.items()}
-        return self._result_metric([point], keys) | means | counts(point.states)
+        return self._first_metrics(point, keys) | means | counts(point.states)
 
-    def _result_metric(
-        self, points: Sequence[PointTally], keys: Mapping[str, str]
-    ) -> dict[str, float]:
-        """Return the `Result/` metric, averaged over `points`, or {} until its name is known."""
+    def _first_metrics(self, point: PointTally | None, keys: Mapping[str, str]) -> dict[str, float]:
+        """Return the `Outcome/` and `Result/` of a point or of the parent, or {} until their name is known."""
+        points = [point] if point else list(self._tally.points.values())
         if (name := first_result(keys, points[0].first)) is None:
             return {}
-        means = [point.means[name] for point in points if name in point.means]
-        return {RESULT + keys[name]: statistics.mean(means) if means else math.nan}
+        means = [each.means[name] for each in points if name in each.means]
+        mean = statistics.mean(means) if means else math.nan
+        return {outcome_keys([name])[name]: mean if point else math.nan, RESULT + keys[name]: mean}
 
     def _next_points(self) -> list[int]:
         """Return the points to send: those with a new error or results, then unsent points."""
@@ -175,9 +176,12 @@ class Display:
 
     def _outline(self, index: int) -> Content:
         tally = self._tally
-        if index != WHOLE:
-            return outline_of_point(tally.points[index].first)
         firsts = [point.first for point in tally.points.values()]
+        if index != WHOLE:
+            first = tally.points[index].first
+            if first.label not in self._names:
+                self._names = run_names(firsts)
+            return outline_of_point(first, self._names[first.label])
         return outline_of_whole(tally.name, firsts, is_sample=tally.has_means)
 
     def _send(

@@ -1,0 +1,173 @@
+"""Name a point by its values. Its label stays in files, commands and frames, where programs look it up.
+
+A sweep makes labels such as `burnt_delivery_interval-5_reorder_threshold-2`. Nobody can sort a table by
+that, and a sentence with three of them cannot be read. So a label is taken apart again, into the name that
+the user has given and the swept values:
+
+    in a sentence     (burnt, delivery_interval 5, reorder_threshold 2)
+    in a table        the columns `part`, `delivery_interval` and `reorder_threshold`
+
+A name that all points share is left out. A label that does not spell out its point's values is the
+user's own name, such as `five-vote`, and stays as it is.
+
+The analyses write their sentences with labels, and `PointWords.in_answer` rewords them at the end. So no
+analysis needs to know how a point is shown, and a new one gets the words without any work.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import cached_property
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.analysis.comparison.answer import Answer
+from quorumlab.sim_core.analysis.comparison.factors import (
+    Factor,
+    PointResult,
+    factors_of,
+    points_of,
+    varying_factors,
+)
+from quorumlab.sim_core.analysis.records import RunRecord
+
+MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")
+"""A word of a sentence. The value of an option is none, since the user may paste that command."""
+NOT_IN_LABELS = re.compile(r"[^A-Za-z0-9_.-]+")
+
+
+class Pieces(NamedTuple):
+    """A label that is taken apart."""
+
+    name: str
+    values: tuple[tuple[int, str], ...] = ()
+    """The place of each swept factor among those that vary, and its value in words."""
+
+
+class PointWords:
+    """The words for the points of an experiment."""
+
+    def __init__(self, points: Sequence[PointResult]) -> None:
+        self._points = points
+        self._varying = varying_factors(points)
+        self.places = {point.label: place for place, point in enumerate(points)}
+        """The place of each point among the values of a factor."""
+
+    @classmethod
+    def of(cls, records: Sequence[RunRecord]) -> PointWords:
+        """Return the words for the points of some runs."""
+        examples = {run.label: run for run in records}
+        return cls(points_of(list(examples), list(examples.values())))
+
+    @cached_property
+    def pieces(self) -> dict[str, Pieces]:
+        """The pieces of each label."""
+        found = {label: _pieces_of(label, self._varying, k) for label, k in self.places.items()}
+        if len({each.name for each in found.values()}) == 1:
+            found = {label: each._replace(name="") for label, each in found.items() if each.values}
+        uses = Counter(found.values())
+        return {
+            label: found[label] if uses[found.get(label, Pieces(""))] == 1 else Pieces(label)
+            for label in self.places
+        }
+
+    @cached_property
+    def swept(self) -> list[Factor]:
+        """The factors that labels spell out, in that order."""
+        places = dict.fromkeys(place for each in self.pieces.values() for place, _ in each.values)
+        return [self._varying[place] for place in places]
+
+    @cached_property
+    def factors(self) -> list[Factor]:
+        """The factors that tell the points apart."""
+        return self.swept or factors_of(self._points)
+
+    def words(self, label: str) -> str:
+        """Return the words for a point, such as `burnt, rain 2`."""
+        name, values = self.pieces.get(label, Pieces(label))
+        words = (f"{self._varying[place].short_name} {text}" for place, text in values)
+        return ", ".join(filter(None, [name, *words]))
+
+    def in_text(self, text: str) -> str:
+        """Return a sentence with words in place of labels. Brackets keep several values together."""
+
+        def reworded(match: re.Match[str]) -> str:
+            name, values = self.pieces.get(match[0], Pieces(match[0]))
+            words = self.words(match[0])
+            is_in_brackets = f"({match[0]})" in text[max(0, match.start() - 1) : match.end() + 1]
+            return words if bool(name) + len(values) == 1 or is_in_brackets else f"({words})"
+
+        return MAY_BE_LABEL.sub(reworded, text) if self.swept else text
+
+    def in_answer(self, answer: Answer) -> Answer:
+        """Return an answer with words in place of labels."""
+        statements = tuple(
+            each._replace(
+                claim=self.in_text(each.claim),
+                caution=self.in_text(each.caution),
+                lead=self.in_text(each.lead),
+                aside=self.in_text(each.aside),
+                reference=self.in_text(each.reference),
+            )
+            for each in answer.statements
+        )
+        return replace(
+            answer,
+            heading=self.in_text(answer.heading),
+            statements=statements,
+            notes=tuple(map(self.in_text, answer.notes)),
+            legend=self.in_text(answer.legend),
+        )
+
+
+def _pieces_of(label: str, factors: Sequence[Factor], point: int) -> Pieces:
+    """Take a label apart, or leave it whole if it says anything but the values of its point."""
+    padded = f"_{label.replace('/', '_')}_"
+    # By where a piece starts: the place of its factor, and where its value starts.
+    found: dict[int, tuple[int, int]] = {}
+    taken: set[int] = set()
+    # A longer key goes first, since `_rate-` also occurs in `_birth_rate-`.
+    for place, factor in sorted(enumerate(factors), key=lambda pair: -len(_key_of(pair[1]))):
+        value = factor.values[point]
+        for match in re.finditer(f"_(?:then-)?{re.escape(_key_of(factor))}-", padded):
+            if match.end() not in taken and _spells(padded[match.end() :], value):
+                found[match.start()] = place, match.end()
+                taken.add(match.end())
+                break
+    if not found:
+        return Pieces(label)
+    keyed = {place for place, _ in found.values()}
+    for place, factor in enumerate(factors):  # the option of a config group stands alone
+        start = padded.find(f"_{factor.values[point]}_")
+        if place not in keyed and isinstance(factor.values[point], str) and start >= 0:
+            found.setdefault(start, (place, start + 1))
+    values = []
+    for start, end in pairwise([*sorted(found), len(padded) - 1]):
+        place, begin = found[start]
+        factor = factors[place]
+        if not _is_spelling(padded[begin:end], factor.values[point]):
+            return Pieces(label)
+        values.append((place, factor.text(factor.values[point])))
+    return Pieces(label[: max(0, min(found) - 1)], tuple(values))
+
+
+def _key_of(factor: Factor) -> str:
+    return NOT_IN_LABELS.sub("-", factor.name.rpartition(".")[2]).strip("_-")
+
+
+def _spells(rest: str, value: Any) -> bool:
+    """Return whether the rest of a label begins with a value."""
+    return any(_is_spelling(rest[: match.start()], value) for match in re.finditer("_", rest))
+
+
+def _is_spelling(text: str, value: Any) -> bool:
+    if value is None or isinstance(value, bool):
+        return text.lower() == {None: "null", True: "true", False: "false"}[value]
+    if not isinstance(value, int | float):
+        return text == NOT_IN_LABELS.sub("-", str(value)).strip("-")
+    is_number = re.fullmatch(r"-?(inf|(\d+\.?\d*|\.\d+)(e-?\d+)?)", text, re.IGNORECASE)
+    return bool(is_number) and math.isclose(float(text), value, rel_tol=1e-11)

@@ -1,0 +1,53 @@
+"""Put the verdict on a scheduled experiment at the top of its report.
+
+The report is written before the verdict is known, and the verdict changes again if the user accepts the
+experiment. So every report has two marks at its top, and `lead_report` replaces what stands between them.
+Writing the whole report again would draw all its figures a second time.
+"""
+
+from __future__ import annotations
+
+import re
+import struct
+from contextlib import suppress
+from pathlib import Path
+
+from quorumlab.sim_core.errors import WorkspaceError
+from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.tasks.history.night_verdict import FIGURE, verdict_of
+from quorumlab.tasks.report.figure_functions import Drawn
+from quorumlab.tasks.report.study_figures import as_image
+from quorumlab.tasks.report.templates import template
+
+PAGE = "report.html"
+BETWEEN_MARKS = re.compile(r"(?<=<!--verdict-->).*?(?=<!--/verdict-->)", re.DOTALL)
+STYLES = {"worse": "bad", "better": "good"}
+
+
+def verdict_in(folder: Path) -> str:
+    """Return the HTML of the verdict in an experiment's folder, or an empty string if there is none."""
+    try:
+        night = verdict_of(folder)
+    except WorkspaceError as error:  # the results are still worth a report
+        return template("night").render(problem=str(error))
+    if night is None:
+        return ""
+    image = ""
+    with suppress(
+        FileNotFoundError, struct.error
+    ):  # no result has moved, or the file is no picture
+        image = as_image(Drawn({".png": (folder / FIGURE).read_bytes()}, night.caption), FIGURE)
+    table = None
+    if night.table is not None:
+        rows = [Row(name, cells, STYLES.get(cells[-1], "")) for name, *cells in night.table.rows]
+        table = ReportTable("Changes", night.table.heads, rows, night.table.note)
+    return template("night").render(night=night, image=image, table=table)
+
+
+def lead_report(folder: Path) -> None:
+    """Put the verdict into the report of an experiment, if it has one."""
+    page = folder / PAGE
+    if page.is_file():
+        verdict = verdict_in(folder)
+        write_whole(page, BETWEEN_MARKS.sub(lambda _: verdict, page.read_text("utf-8"), count=1))

@@ -1,0 +1,95 @@
+"""The report of the runs that an experiment has so far, for the dashboard and for a cancelled flow run.
+
+A report needs only finished runs, so a running experiment gets the same page as one that has ended. It is
+made from the ledger, and nothing is written.
+
+A figure that is a function of the user's is not drawn here. The dashboard must not run code that a ledger
+names, since that ledger may have come from someone else. An experiment that has ended shows the stored picture.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.analysis.frames import steps_in_parts
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.findings.of_study import FIGURES, source_of
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.methods.conclusion import stored_findings
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.text.escaping import for_file
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.report.figure_functions import Drawn, project_of
+from quorumlab.tasks.report.page import ReportData, report_data, report_page
+from quorumlab.tasks.report.study_figures import StudyFigures, captions_in, draw_descriptions
+
+if TYPE_CHECKING:  # it is slow to import
+    from quorumlab.sim_core.findings.charts.gallery import Gallery
+
+
+class SoFar:
+    """The findings on the runs that the ledger has now."""
+
+    def __init__(self, ledger: Ledger, name: str) -> None:
+        """Read and analyse the runs.
+
+        Raises:
+            UserError: there is no such experiment.
+        """
+        experiment = find_experiment(ledger, name)
+        self._ledger = ledger
+        self._config: ExperimentConfig = readable_config(experiment)
+        self._has_ended = experiment.state in ENDED
+        self._folder = Workspace(ledger.workspace).experiment(name)
+        self.findings, self.results = stored_findings(ledger, experiment)
+        self.subject: ReportData = report_data(
+            experiment, self._config, ledger.workspace, self.results, self.findings
+        )
+
+    def figures(self) -> StudyFigures:
+        """Draw the figures that the study names, as PNG."""
+        config = self._config
+        if not config.named_figures or not self._has_results:
+            return StudyFigures({}, [])
+        steps_of = partial(steps_in_parts, self._ledger)
+        source = source_of(self.findings, self.results, self._ledger, config, steps_of)
+        # A run that is still to come is no missing value. But a point without any result is marked.
+        begun = {run.label for run in source.runs if run.state in ENDED}
+        runs = [run for run in source.runs if run.state in ENDED or run.label not in begun]
+        source = replace(source, runs=runs)
+        project = project_of(config, self._ledger.workspace)
+        drawn = dict(draw_descriptions(config, source, project, "so far", [".png"]))
+        notes = [f"figures.{name}: {text}" for name in drawn for text in drawn[name].warnings]
+        drawn |= {name: self._stored(name) for name in config.figure_functions}
+        if later := [name for name in config.figure_functions if not drawn[name].contents]:
+            notes.append(
+                f"Figures that are functions are drawn when the runs end: {listed(later)}."
+            )
+        return StudyFigures({name: drawn[name] for name in config.named_figures}, notes)
+
+    def page(self) -> str:
+        """Return the report as HTML. Without figures of the study, it has the main charts."""
+        figures = self.figures()
+        pictures: Gallery = {FIGURES: figures.pictures} if figures.pictures else {}
+        if not pictures and self._has_results:
+            from quorumlab.sim_core.findings.charts.gallery import main_charts, render  # slow
+
+            charts = self.findings.charts(partial(steps_in_parts, self._ledger))
+            pictures = render(charts if self._has_ended else main_charts(charts))
+        return report_page(replace(self.subject, notes=figures.warnings), pictures)
+
+    @property
+    def _has_results(self) -> bool:
+        return any(run.state == State.FINISHED for run in self.results.records)
+
+    def _stored(self, name: str) -> Drawn:
+        stem = for_file(name, self._config.named_figures)
+        file = self._folder / "plots" / f"{stem}.png"
+        if not (self._has_ended and file.is_file()):
+            return Drawn()
+        return Drawn({".png": file.read_bytes()}, captions_in(self._folder).get(stem, ""))
