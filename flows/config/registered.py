@@ -235,7 +235,8 @@ def registration(overrides: Sequence[str]) -> Registration:
         docstrings: list[str] = []
         if isinstance(config, ExternalSettings):
             signature = loaded_model_of(config).signature(config)
-            docstrings = loaded_model_of(config).description.get("docstrings", [])
+            of_model = loaded_model_of(config).description.get("docstrings", [])
+            docstrings = [*of_model, *signature.get("docstrings", ())]
     needed = [name for name in signature.get("needed", []) if parameters.get(name, "") is None]
     choices = signature.get("choices", {}) | choices
     return Registration(

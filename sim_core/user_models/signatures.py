@@ -10,6 +10,7 @@ adds the names of a script's constants, of the `parameter_file` and of the `temp
     contents       the same for other dictionaries and data classes, which are only searched for seeds
     takes_any      whether unknown names are accepted too, as with `**kwargs`
     of_files       the names that go only into files, and are not passed as arguments
+    docstrings     those of a nested object's class, or of a Mesa model's scenario
     unlike_seeds   the names that must not be taken for a seed, whatever they are called
 
 For `def shop(tills, arrivals=1.5)` with a `parameter_file` that holds `wage: 12`, `needed` is

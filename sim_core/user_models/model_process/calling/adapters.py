@@ -237,6 +237,9 @@ class Steps(Function):
         found["others"] += arguments.inherited_by(self.factory)
         for name in self.of_step:  # every step would get the same seed
             found.setdefault("unlike_seeds", []).append(name)
+        if self.scenario is not None:  # base classes first, so that a subclass's description wins
+            classes = [each for each in reversed(self.scenario.__mro__) if _defaults_of(each)]
+            found["docstrings"] = [inspect.cleandoc(each.__doc__ or "") for each in classes]
         return dict(found, names=[], of_step=list(self.of_step))
 
     def step_caller(self, given: Values, request: Request, make: Make = make_object) -> Any:
