@@ -74,7 +74,9 @@ def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iter
             f"step {cut_off[0].horizon}, the default, so their results are not final",
             advice="Set simulation.steps: high enough for runs to end, or to the length that you want.",
         )
-    if are_copies(records) and not (is_exact or uses_no_randomness(records)):
+    if are_copies(records) and not (
+        is_exact or uses_no_randomness(records) or _have_only_a_fixed_population(records)
+    ):
         advice = _seed_advice(records)
         yield Doubt(
             "identical-replicates",
@@ -84,6 +86,19 @@ def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iter
             "If it has rare events, run more replicates. "
             f"Otherwise, {advice[0].lower()}{advice[1:]}",
         )
+
+
+def _have_only_a_fixed_population(records: Sequence[RunRecord]) -> bool:
+    """Return whether the only metric is the number of agents, and all runs of all points agree in it.
+
+    That says nothing about the seed, and there is no difference or ranking that could be wrong.
+    """
+    finished = [record for record in records if record.state == State.FINISHED]
+    return (
+        any(each.code == "only-agents" for each in _of_model(finished))
+        and all(record.metrics.keys() - RESOURCES == {"agents"} for record in finished)
+        and len({record.metrics["agents"] for record in finished}) == 1
+    )
 
 
 def _cut_off(records: Sequence[RunRecord]) -> list[RunRecord]:

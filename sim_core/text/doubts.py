@@ -22,6 +22,8 @@ ABOUT_SPEED = frozenset(
     ("cannot-resume", "no-checkpoints", "started-over", "warm-up-not-shared", "warm-up-unchecked")
 )
 """The codes of what costs time, but cannot make a result wrong. Outputs show these as notes."""
+ABOUT_OMISSIONS = frozenset(("from-attributes", "not-kept", "only-agents", "unknown-title"))
+"""The codes of what is left out of the results. What the results do have is right."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +53,10 @@ class Doubt:
     @property
     def is_harmless(self) -> bool:
         """Whether the numbers that are shown are right in spite of it."""
-        return self.is_about_speed or self.code in ("not-kept", "unknown-title")
+        # With subjects, the trial has seen that the numbers are the model's own collection. Without
+        # any, the trial has failed, and nothing is known about them.
+        is_as_collected = self.code == "collected-early" and bool(self.subjects)
+        return self.is_about_speed or self.code in ABOUT_OMISSIONS or is_as_collected
 
     def __str__(self) -> str:
         text = self.message

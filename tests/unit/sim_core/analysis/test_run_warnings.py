@@ -116,3 +116,19 @@ def test_advice_on_identical_replicates_comes_from_the_checked_run():
     checked = record("a", 1, {"y": 4.2}, details={"seed_advice": "pass {seed} in the command"})
     (warning,) = run_warnings([record("a", 0, {"y": 4.2}), checked])
     assert warning.endswith("Otherwise, pass {seed} in the command")
+
+
+@pytest.mark.parametrize(("other", "is_harmless"), [(25, True), (36, False)])
+def test_fixed_number_of_agents_casts_no_doubt_on_the_seed(other, is_harmless):
+    details = {"warnings": [Doubt("only-agents", "The only metric is ...").to_json()]}
+    records = [
+        record(label, n, {"agents": agents}, details=details)
+        for label, agents in (("a", 25), ("b", other))
+        for n in range(3)
+    ]
+    assert all(doubt.is_harmless for doubt in run_doubts(records)) == is_harmless
+
+
+def test_own_collection_is_harmless_only_if_the_trial_has_seen_it():
+    assert Doubt("collected-early", "it changes {subjects} later", ("Grass",)).is_harmless
+    assert not Doubt("collected-early", "a trial could not tell").is_harmless
