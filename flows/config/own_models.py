@@ -1,4 +1,4 @@
-"""List a project's registered models, and give advice when a command has not chosen a model."""
+"""List a project's models and studies, and give advice when a command has not chosen a model."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import sys
 from collections.abc import Sequence
 
 from quorumlab.flows.config.overrides import choices_of
+from quorumlab.flows.config.search_path import CONF, files_of
 from quorumlab.sim_core.compat.keys import FIRST_MODEL
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.model_registry import model_names
@@ -14,6 +15,11 @@ from quorumlab.sim_core.model_registry import model_names
 def registered_models() -> list[str]:
     """Return the names of the models in `conf/model` that are not built in."""
     return [name for name in choices_of("model") if name not in model_names()]
+
+
+def own_studies() -> list[str]:
+    """Return the names of the studies in `conf/study` that are not built in."""
+    return [name for name, file in files_of("study").items() if not file.is_relative_to(CONF)]
 
 
 def how_to_choose() -> str:

@@ -7,8 +7,8 @@ person execute code or read files there (see SECURITY.md).
 
 Values from a form are therefore treated as data: they cannot choose a program, and can choose only
 files that the project declares. `Registration.check` tests one value, and `refuse_untrusted` tests
-a whole configuration. The flows in `flows/deployed/` call both, and `flows/deployed/model_form.py`
-offers only fields that fit these rules.
+a whole configuration. The flows in `flows/deployed/` call both, and `model_form.py` and
+`study_form.py` there offer only fields that fit these rules.
 """
 
 from __future__ import annotations
@@ -25,9 +25,10 @@ import docstring_parser
 
 from quorumlab.flows.config.hydra_config import initialized, unresolved
 from quorumlab.flows.config.hydra_errors import explained
+from quorumlab.flows.config.offered_intervention import without_offer
+from quorumlab.flows.config.own_models import own_studies
 from quorumlab.flows.config.own_models import registered_models as registered_models
 from quorumlab.flows.config.project_files import leaves
-from quorumlab.flows.config.search_path import CONF, files_of
 from quorumlab.flows.config.values import read_values
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
@@ -35,7 +36,7 @@ from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
-from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import Point
@@ -45,6 +46,7 @@ from quorumlab.sim_core.user_models.intervention import SECTION, STEP
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
 from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.signatures import names_of, paths
 from quorumlab.sim_core.versions.store import version_of
 
 LOG = logging.getLogger("quorumlab.experiment")
@@ -71,6 +73,8 @@ separately.
 """
 OF_VALUES = ("parameters", SECTION)
 """The sections whose keys are defined by the user's model."""
+CLASSES = "classes"
+"""The section that names code. A form can choose only what `choices.classes.NAME` lists."""
 TABLES = "uncertainty.table"
 """The key under `choices` that lists which tables of draws a form offers."""
 STEP_HELP = (
@@ -131,13 +135,17 @@ class Registration:
         )
 
     def check_key(self, key: str, value: Any) -> None:
-        """Check the value that a form gives to `parameters.NAME` or to `intervention.NAME`.
+        """Check the value that a form gives to a key of `parameters`, `intervention` or `classes`.
 
         Raises:
             ConfigurationError: `check` rejects the value, or the intervention in the model's file
                 does not declare that name.
         """
         section, _, name = key.partition(".")
+        if section == CLASSES:
+            if value not in self.choices.get(key, ()):
+                raise not_offered(key, value)
+            return
         if section != SECTION:
             self.check(name, value)
             return
@@ -157,7 +165,6 @@ class Registration:
             ConfigurationError: the value is not among the parameter's choices, or may name a file.
         """
         defaults = dict(leaves(dict(self.parameters)))
-        listed_under = "" if self.prefix == "parameters." else self.prefix
         if value in self.choices.get(name, ()):
             return
         for key, part in leaves(value, name):
@@ -171,11 +178,16 @@ class Registration:
                 or key in self.choices
                 or name in self.choices
             ):
-                raise ConfigurationError(
-                    f"{self.prefix}{key}={shown(part)}: a form cannot choose this value. To allow it, list "
-                    f"it under choices.{listed_under}{key} in the model's file in conf/model",
-                    subjects=(f"{self.prefix}{key}",),
-                )
+                raise not_offered(f"{self.prefix}{key}", part)
+
+
+def not_offered(key: str, value: Any) -> ConfigurationError:
+    """Return the error for a value that a form may set only if `choices` lists it."""
+    return ConfigurationError(
+        f"{key}={shown(value)}: a form cannot choose this value. To allow it, list "
+        f"it under choices.{key.removeprefix('parameters.')} in the model's file in conf/model",
+        subjects=(key,),
+    )
 
 
 def is_word(text: str) -> bool:
@@ -202,18 +214,31 @@ def has_own_default() -> bool:
         return False
 
 
-def registration(overrides: Sequence[str]) -> Registration:
+def registration(overrides: Sequence[str], *, is_study: bool = False) -> Registration:
     """Return the registration of the model selected by the overrides, as in `model=fishery`.
 
-    The model is imported for this purpose, in a separate process.
+    The model is imported for this purpose, in a separate process. Calls within one `planning_cache`
+    share that import.
+
+    Args:
+        overrides: The overrides that select the model.
+        is_study: Whether they select a point of a study. A study may have another program or fewer
+            steps than the model's file, so that file's `choices` and intervention need not fit.
 
     Raises:
         ConfigurationError: the model's file or program cannot be used.
     """
-    with initialized(overrides, "config") as (checked, _):
+    facts: dict[str, Any] = current_planning_cache().once("facts of registrations", dict)
+    with (
+        initialized(overrides, "config") as (checked, folders),
+        planning_cache(folders.get("workspace"), facts=facts),
+    ):
         values, _ = read_values("config", checked)
         choices = values.pop("choices", None) or {}
-        values = Preparation.of(load_model(values["model"])).complete(values)
+        complete = Preparation.of(load_model(values["model"])).complete
+        if is_study:
+            values = without_offer(values, "config", checked, complete)
+        values = complete(values)
         parameters = values.get("parameters", {})
         if not isinstance(choices, dict) or not all(
             v and isinstance(v, list) for v in choices.values()
@@ -223,13 +248,6 @@ def registration(overrides: Sequence[str]) -> Registration:
                 key="choices",
             )
         tables = [str(name) for name in choices.pop(TABLES, ())]
-        intervention = (
-            dict(leaves(values[SECTION], SECTION))
-            if values.get("program") and SECTION in values
-            else {}
-        )
-        known = list(parameters | dict(leaves(parameters)) | intervention)
-        expect_known("parameter", choices, known, "choices")
         config = experiment_config(values)
         signature: dict[str, Any] = {}
         docstrings: list[str] = []
@@ -237,7 +255,10 @@ def registration(overrides: Sequence[str]) -> Registration:
             signature = loaded_model_of(config).signature(config)
             of_model = loaded_model_of(config).description.get("docstrings", [])
             docstrings = [*of_model, *signature.get("docstrings", ())]
+        if not is_study:
+            _expect_known_choices(choices, values, signature)
     needed = [name for name in signature.get("needed", []) if parameters.get(name, "") is None]
+    needed = [name for name in needed if name not in values.get(CLASSES, {})]
     choices = signature.get("choices", {}) | choices
     return Registration(
         config,
@@ -249,6 +270,20 @@ def registration(overrides: Sequence[str]) -> Registration:
         tables,
         dict(_descriptions(signature, docstrings)),
     )
+
+
+def _expect_known_choices(
+    choices: Iterable[str], values: Mapping[str, Any], signature: dict[str, Any]
+) -> None:
+    parameters = values.get("parameters", {})
+    names = [*parameters, *names_of(signature)]
+    known = [*names, *dict(leaves(parameters)), *(f"{CLASSES}.{name}" for name in names)]
+    known += [path for path, _ in paths(signature, parameters)]
+    if values.get("program") and SECTION in values:
+        known += dict(leaves(values[SECTION], SECTION))
+    if signature.get("takes_any"):
+        choices = [key for key in choices if key.startswith(f"{SECTION}.")]
+    expect_known("parameter", choices, list(dict.fromkeys(known)), "choices")
 
 
 def _descriptions(
@@ -270,8 +305,8 @@ def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) 
     Raises:
         ConfigurationError: neither `conf/model` nor `conf/study` names the program.
     """
-    studies = [name for name, file in files_of("study").items() if not file.is_relative_to(CONF)]
-    _expect_chosen_by([*_model_choices(), *(f"+study={name}" for name in studies)], config, points)
+    studies = [f"+study={name}" for name in own_studies()]
+    _expect_chosen_by([*_model_choices(), *studies], config, points)
 
 
 def _expect_chosen_by(

@@ -11,6 +11,7 @@ import itertools
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
+from typing import Any
 
 from hydra.core.global_hydra import GlobalHydra
 from hydra.core.override_parser.overrides_parser import OverridesParser
@@ -98,6 +99,20 @@ def is_choice(override: str) -> bool:
     """Return whether an override selects an option of a config group."""
     key = key_of(override)
     return "." not in key and override.partition("=")[2] in files_of(key)
+
+
+def values_of(override: str) -> dict[str, Any]:
+    """Return the values that an override sets or sweeps, by their spelling in Hydra's grammar.
+
+    Call this function inside a `with initialized(...)` block.
+
+    Raises:
+        ConfigurationError: the override cannot be understood.
+    """
+    parser = OverridesParser.create()
+    spellings = (word.partition("=")[2] for (word,) in expand([override]))
+    with explained([override]):
+        return {each: parser.parse_override(f"key={each}").value() for each in spellings}
 
 
 def _alternatives(override: str) -> list[str]:

@@ -9,6 +9,8 @@ as data: they cannot choose a program, and can choose only files that the projec
 
     sweep.py          the forms `quickstart`, `sweep` and `compare`
     model_form.py     a form for each model in `conf/model`, with the model's parameters
+    study_form.py     a form for each study in `conf/study`, with the values that it sweeps
+    form_fields.py    what those two share; `forms.py` and `study_forms.py` are their entry points
     prefect_flow.py   the form `experiment`, which takes a whole configuration
     study.py          a scheduled study, whose experiments are compared with earlier ones
     maintenance.py    the schedules `benchmark`, `canary`, `reconcile` and `clean`

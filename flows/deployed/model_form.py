@@ -1,13 +1,11 @@
 """Create a flow whose form shows a registered model's parameters, with their types and defaults.
 
-Prefect builds a form from a function's signature and docstring. A user's model is known only at run
-time, so `model_form` attaches a signature and a docstring to a generic function. For
-`def shop(tills=2, wage=12.5)`, Prefect sees
+`form_fields.py` makes a flow from the fields. For `def shop(tills=2, wage=12.5)`, Prefect sees
 
     def form(*, tills: int | list[int] = 2, wage: float | list[float] = 12.5, replicates=..., ...)
 
-1. `_fields` makes a `FormField` for each parameter, for each value of an intervention, and for a
-   few general settings. A name that Python or Prefect does not allow gets a prefix.
+1. `_fields` makes a `FormField` for each parameter, for each class that has `choices`, for each
+   value of an intervention, and for a few general settings.
 2. `_parameter_field` chooses the field's type. Most fields take one value, or a list to sweep.
 3. When the flow runs, `_overrides` turns the values that differ from their defaults into overrides.
 
@@ -21,17 +19,18 @@ file. If the value is inserted into a template file, the field accepts only thos
 from __future__ import annotations
 
 import inspect
-import keyword
 import math
 from collections.abc import Container, Iterator, Mapping
-from typing import Annotated, Any, Literal, NamedTuple
+from dataclasses import replace
+from typing import Annotated, Any, Literal
 
-from prefect import Flow, flow
-from pydantic import BaseModel, Field
+from prefect import Flow
+from pydantic import Field
 
 from quorumlab.flows.config.overrides import as_name, override_value
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.registered import (
+    CLASSES,
     OF_VALUES,
     TABLES,
     Registration,
@@ -39,49 +38,34 @@ from quorumlab.flows.config.registered import (
     registered_models,
     registration,
 )
-from quorumlab.flows.deployed.experiment_steps import deployed, run_from_form
+from quorumlab.flows.deployed.form_fields import (
+    NAME_FIELD,
+    FormField,
+    as_help,
+    field_name,
+    flow_with_fields,
+    with_settings,
+)
 from quorumlab.flows.deployed.sweep import (
     MANY,
     MAX_STEPS,
-    NameOrEmpty,
     Replicates,
     Seed,
     Seeds,
     Word,
 )
 from quorumlab.flows.environment import worker_overrides
-from quorumlab.sim_core.errors import as_sentence
-from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.user_models.intervention import SECTION
 
-RESERVED = {
-    "self",
-    "cls",
-    "args",
-    "kwargs",
-    "return_state",
-    "wait_for",
-    *keyword.kwlist,
-    *dir(BaseModel),
-}
-"""Names that Python, Prefect or Pydantic do not allow for a flow's parameter."""
 TYPES: dict[str, Any] = {"bool": bool, "int": int, "float": float, "str": Word}
 Metrics = Annotated[
     list[Annotated[str, Field(pattern=r"^[^$\\\x00-\x1f]{1,200}$")]], Field(max_length=30)
 ]
 METRICS_HELP = "What to compare, such as cost:lower or max(ill):lower. Empty: all metrics."
-NAME_HELP = "An experiment to repeat or extend. If empty, a new one is named after the Run Name."
 SEEDS_HELP = "Seeds that are passed to the model unchanged, one per replicate."
 DRAWS_HELP = "A table of uncertain inputs. Each replicate takes one of its rows."
-
-
-class FormField(NamedTuple):
-    """A field of a form, and the key that it sets."""
-
-    key: str
-    annotation: Any
-    default: Any
-    help: str
 
 
 def model_form(model: str) -> Flow[..., None]:
@@ -94,36 +78,25 @@ def model_form(model: str) -> Flow[..., None]:
     registered = registration([*worker_overrides(), f"model={model}"])
     fields = _fields(registered)
 
-    def form(**given: Any) -> None:
-        with deployed():
-            run_from_form([f"model={model}", *_overrides(registered, fields, given)])
+    def overrides_of(given: Mapping[str, Any]) -> list[str]:
+        return [f"model={model}", *_overrides(registered, fields, given)]
 
-    parameters = [
-        inspect.Parameter(
-            name, inspect.Parameter.KEYWORD_ONLY, default=field.default, annotation=field.annotation
-        )
-        for name, field in fields.items()
-    ]
-    form.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]
-    form.__annotations__ = {name: field.annotation for name, field in fields.items()}
     summary = f"Run {model}. Give a field a list to compare its values."
-    help_lines = [f"    {name}: {field.help}" for name, field in fields.items() if field.help]
-    form.__doc__ = "\n".join([summary, "", "Args:", *help_lines])
-    return flow(name="model", description=summary, persist_result=False)(form)
+    return flow_with_fields("model", summary, fields, overrides_of)
 
 
 def _fields(model: Registration) -> dict[str, FormField]:
     """Return the fields for the parameters, the intervention and the general settings, by name."""
     fields: dict[str, FormField] = {}
-    for key, default in _flatten(model.parameters, model.choices):
-        name = key if key.isidentifier() and key[0] != "_" else as_name(key).replace("-", "_")
-        while name in RESERVED or name in fields or not name.isidentifier():
-            name = f"parameter_{name}"
-        description = model.descriptions.get(key, "")
-        text = as_sentence(for_markdown(description)) if description else ""
+    for key, default in _defaults(model).items():
+        parameter = key.removeprefix(f"{CLASSES}.")
+        name = field_name(parameter, fields)
+        text = as_help(model.descriptions.get(parameter))
         if name != key:
             text += f" Sets {key}."
-        fields[name] = _parameter_field(model, key, default, text.strip())
+        is_class = key.startswith(f"{CLASSES}.") and key in model.choices
+        owner = replace(model, prefix="") if is_class else model
+        fields[name] = _parameter_field(owner, key, default, text.strip())
     intervention = model.of_intervention()
     for key, default in _flatten(intervention.parameters, intervention.choices):
         name = f"intervention_{as_name(key).replace('-', '_').replace('.', '_')}"
@@ -137,7 +110,7 @@ def _fields(model: Registration) -> dict[str, FormField]:
         FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
         FormField("experiment.seed", Seed, section.seed, "Random seed of the experiment."),
         FormField("experiment.seeds", Seeds, list(section.seeds or ()), SEEDS_HELP),
-        FormField("experiment.name", NameOrEmpty, "", NAME_HELP),
+        NAME_FIELD,
     ]
     metrics = list(model.config.comparison.metrics)
     general.append(FormField("comparison.metrics", Metrics, metrics, METRICS_HELP))
@@ -150,12 +123,26 @@ def _fields(model: Registration) -> dict[str, FormField]:
     if steps > 1:
         steps_type = Annotated[int, Field(ge=1, le=max(steps, MAX_STEPS))]
         general.insert(0, FormField("simulation.steps", steps_type, steps, "Length of each run."))
-    for field in general:
-        name = "draws" if field.key == TABLES else field.key.partition(".")[2]
-        while name in fields:
-            name = f"experiment_{name}"
-        fields[name] = field
-    return fields
+    return with_settings(fields, general)
+
+
+def _defaults(model: Registration) -> dict[str, Any]:
+    """Return the defaults of the parameters, and of the other keys that have `choices`.
+
+    Those are classes, and parameters whose default JSON cannot hold, such as a member of an enum.
+    Their default is None unless the model's file has one, and None leaves the choice to the model.
+    """
+    defaults = dict(_flatten(model.parameters, model.choices))
+    classes = getattr(model.config, CLASSES, {})
+    for key in model.choices:
+        section, _, name = key.partition(".")
+        if section == CLASSES and name:
+            if defaults.get(name) is None:  # the class builds this argument
+                defaults.pop(name, None)
+            defaults[key] = classes.get(name)
+        elif section != SECTION and part_at(dict(model.parameters), key) is ABSENT:
+            defaults[key] = None
+    return defaults
 
 
 def _flatten(
@@ -219,7 +206,8 @@ def _overrides(
             yield f"{field.key}={override_value(value or None)}"
             continue
         values = value if isinstance(value, list) else [value]
-        if field.key.partition(".")[0] in OF_VALUES:
+        if field.key.partition(".")[0] in (*OF_VALUES, CLASSES):
             for item in values:
-                model.check_key(field.key, item)
+                if item != field.default:
+                    model.check_key(field.key, item)
         yield f"{field.key}={','.join(map(override_value, values))}"

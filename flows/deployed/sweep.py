@@ -51,6 +51,7 @@ Consensus = Annotated[str, ChoiceOf("consensus")]
 Adversary = Annotated[str, ChoiceOf("adversary")]
 
 MAX_STEPS = 100_000
+MAX_REPLICATES = 1_000
 MAX_VALUES = 20
 """Maximum length of a list in a form."""
 MANY = Field(max_length=MAX_VALUES)
@@ -65,7 +66,7 @@ Parameters = dict[
 ]
 Nodes = Annotated[int, Field(ge=2, le=10_000)]
 Steps = Annotated[int, Field(ge=1, le=MAX_STEPS)]
-Replicates = Annotated[int, Field(ge=1, le=1_000)]
+Replicates = Annotated[int, Field(ge=1, le=MAX_REPLICATES)]
 Seed = Annotated[int, Field(ge=0, le=2**63 - 1)]
 Seeds = Annotated[list[Seed], Field(max_length=1_000)]
 AdversaryShare = Annotated[float, Field(ge=0, le=1)]

@@ -1,8 +1,8 @@
 """Find the deployments of the user's project, and check each deployment separately.
 
-The deployments come from the project's `prefect.yaml`. If a model in `conf/model` has no entry in
-`prefect.yaml`, a deployment is generated for it, so that it gets a form too. Prefect would ignore a
-misspelt key, and would notice a wrong parameter only when the flow runs. A scheduled flow may not
+The deployments come from the project's `prefect.yaml`. If a model in `conf/model` or a study in
+`conf/study` has no entry for its form there, a deployment is generated for it. Prefect would ignore
+a misspelt key, and would notice a wrong parameter only when the flow runs. A scheduled flow may not
 run until the night. `Deployment.check` therefore looks for both mistakes during registration, while
 the user is watching.
 """
@@ -28,6 +28,7 @@ from prefect.utilities.templating import (
 )
 from pydantic import ValidationError
 
+from quorumlab.flows.config.own_models import own_studies
 from quorumlab.flows.config.project_files import unreadable
 from quorumlab.flows.config.registered import registered_models
 from quorumlab.flows.services.schedules import Timetable, read_timetable
@@ -39,6 +40,11 @@ from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 FILE = "prefect.yaml"
 FORMS = "quorumlab.flows.forms"
+FORMS_BY_MODULE = {
+    FORMS: ("model", registered_models),
+    "quorumlab.flows.study_forms": ("study", own_studies),
+}
+"""For each module of generated forms, the folder in `conf/` and the function that lists its files."""
 OWN_CHECK = "check_deployment_parameters"
 """The name of an optional function in a flow's module, for checks beyond the parameter types."""
 
@@ -110,9 +116,12 @@ class Deployment:
             raise ConfigurationError(
                 f"work_pool.name: expected {POOL}. Use `prefect deploy` for other pools"
             )
-        module, _, model = entry["entrypoint"].rpartition(".")
-        if module == FORMS:
-            expect_known("model", [model], registered_models(), "entrypoint")
+        for module, (group, list_names) in FORMS_BY_MODULE.items():
+            if entry["entrypoint"].startswith(f"{module}."):
+                name = entry["entrypoint"].removeprefix(f"{module}.")
+                expect_known(group, [name], list_names(), "entrypoint")
+                if "." in name:  # Prefect would take the part before it for a module
+                    raise ConfigurationError("a form's name cannot have a dot. Rename the file")
         flow: Any = load_flow_from_entrypoint(entry["entrypoint"], use_placeholder_flow=False)
         schedules = entry.get("schedules") or [entry.get("schedule") or {}]
         for schedule in schedules:
@@ -138,17 +147,18 @@ def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bo
 
 
 def project_deployments(content: dict[str, Any]) -> Iterator[Deployment]:
-    """Yield the deployments in the content of prefect.yaml, then one for each model not in it."""
+    """Yield the deployments in the content of prefect.yaml, then the forms that are not in it."""
     entrypoints = []
     for number, entry in enumerate(content.get("deployments") or [], 1):
         fields = entry if isinstance(entry, dict) else {}
         entrypoints.append(fields.get("entrypoint"))
         yield Deployment(f"{FILE}: deployment {fields.get('name', number)}", entry, content)
-    for name in registered_models():
-        entrypoint = f"{FORMS}.{name}"
-        if entrypoint not in entrypoints:
-            entry = {"name": name, "entrypoint": entrypoint, "work_pool": {"name": POOL}}
-            yield Deployment(f"the form of conf/model/{name}.yaml", entry, {})
+    for module, (group, list_names) in FORMS_BY_MODULE.items():
+        for name in list_names():
+            entrypoint = f"{module}.{name}"
+            if entrypoint not in entrypoints:
+                entry = {"name": name, "entrypoint": entrypoint, "work_pool": {"name": POOL}}
+                yield Deployment(f"the form of conf/{group}/{name}.yaml", entry, {})
 
 
 def read_prefect_yaml() -> dict[str, Any]:

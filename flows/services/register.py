@@ -46,6 +46,7 @@ from quorumlab.flows.services.schedules import (
 )
 from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
@@ -150,7 +151,8 @@ def register_deployments(built_in: dict[str, Any]) -> None:
     timetables = dict(Deployment(FILE, entry, built_in).read_schedules() for entry in entries)
     if entries:
         _deploy(built_in, entries)
-    of_project, faulty = _register_project(entries)
+    with planning_cache(None):  # each form is made once, and all forms share a model's import
+        of_project, faulty = _register_project(entries)
     with get_client(sync_client=True) as client:
         for before in deployments_in(POOL):
             name = f"{client.read_flow(before.flow_id).name}/{before.name}"

@@ -44,6 +44,7 @@ MOVED_WHOLE: dict[str, str] = {
     "flows.sweep": "flows.deployed.sweep",
     "flows.study": "flows.deployed.study",
     "flows.forms": "flows.deployed.forms",
+    "flows.study_forms": "flows.deployed.study_forms",
     "flows.model_form": "flows.deployed.model_form",
     "flows.prefect_flow": "flows.deployed.prefect_flow",
     "flows.maintenance": "flows.deployed.maintenance",

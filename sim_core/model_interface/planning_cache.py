@@ -43,9 +43,11 @@ _current: ContextVar[PlanningCache] = ContextVar("planning_cache")
 
 
 @contextmanager
-def planning_cache(workspace: Path | None, experiment: str | None = None) -> Iterator[None]:
-    """Share one cache within a block."""
-    token = _current.set(PlanningCache(workspace, experiment=experiment))
+def planning_cache(
+    workspace: Path | None, experiment: str | None = None, facts: dict[str, Any] | None = None
+) -> Iterator[None]:
+    """Share one cache within a block. Blocks that are given the same `facts` share them too."""
+    token = _current.set(PlanningCache(workspace, {} if facts is None else facts, experiment))
     try:
         yield
     finally:

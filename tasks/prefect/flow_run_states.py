@@ -30,7 +30,7 @@ from quorumlab.sim_core.system.folders.workspace_identity import (
 )
 
 FLOW = "experiment"
-FLOWS = [FLOW, "model", "sweep", "quickstart", "study", "canary"]
+FLOWS = [FLOW, "model", "sweep", "quickstart", "study", "study-form", "canary"]
 """The flows that run an experiment."""
 EXPERIMENT = "quorumlab.experiment"
 """The label with the name of a flow run's experiment."""

@@ -175,10 +175,12 @@ def test_mistake_in_one_deployment_stops_no_other(capsys):
             ]["default"]
             == 1
         )
-    *warnings, broken, registered = capsys.readouterr().out.splitlines()
+    *warnings, broken, typo, of_study, registered = capsys.readouterr().out.splitlines()
     for n, (warning, named) in enumerate(zip(warnings, mistakes, strict=True)):
         assert f"prefect.yaml: deployment n{n} is not registered" in warning
         assert named in warning
     assert "conf/model/broken.yaml" in broken
     assert "did you mean rate" in broken
+    assert "the form of conf/study/typo.yaml is not registered" in typo
+    assert of_study.endswith("registered example")
     assert registered.endswith("registered shop")

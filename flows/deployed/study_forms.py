@@ -1,0 +1,16 @@
+"""The form of each study in `conf/study`, as the entry point `quorumlab.flows.study_forms.NAME`.
+
+As in `forms.py`, each flow is created when its attribute is looked up, and any other public name
+would shadow the form of a study with that name.
+"""
+
+
+def __getattr__(name: str) -> object:
+    from quorumlab.flows.config.own_models import own_studies
+
+    if name not in own_studies():
+        raise AttributeError(f"there is no study conf/study/{name}.yaml")
+    from quorumlab.flows.deployed.study_form import study_form
+    from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+
+    return current_planning_cache().once(f"form of the study {name}", lambda: study_form(name))
