@@ -34,4 +34,5 @@ and briefly tests the model (`sim_core.user_models`). `values.read_values` stops
 
 For example, `-m --model shop.py:run parameters.tills=1,2` gives one configuration and the points
 `tills-1` and `tills-2`. `registered` defines which values a Prefect form may set.
+`study_sweeps` lets a form change a study's sweeps, and `swept_policies` lets it offer a sweep's policies.
 """

@@ -15,7 +15,8 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescap
 from rich.console import Console
 
 from quorumlab.flows.config.overrides import as_name, choose_model
-from quorumlab.flows.config.registered import registration
+from quorumlab.flows.config.registered import CLASSES, registration
+from quorumlab.flows.config.swept_policies import offered_settings
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
@@ -38,6 +39,7 @@ MAX_NAME = 40
 A_SWEEP = "quorumlab run -m --model "
 OF_ONE_COMMAND = ("experiment.name", "experiment.keep_old", "fresh")
 PLAIN_KEY = re.compile(r"\+*\w+(\.\w+)+|check_seed|seed_parameter|stop_when|isolation")
+"""A key that `init` copies into a study. A sweep with any other key is not copied."""
 
 
 class Example(NamedTuple):
@@ -185,28 +187,38 @@ def _user_model_files(
     name = _model_name(
         parts[1] if parts else Path(model).stem if is_one_file else folder.resolve().name
     )
-    needed = dict.fromkeys(registered.needed)
-    defaults = {key: value for key, value in registered.parameters.items() if key not in needed}
+    source, sweep = _last_sweep(folder, registered.config)
+    offered = offered_settings(sweep, registered.needed)
+    given = offered.pop("parameters", {})
+    needed = dict.fromkeys(key for key in registered.needed if key not in offered.get(CLASSES, {}))
+    defaults = {
+        key: value
+        for key, value in registered.parameters.items()
+        if key not in registered.needed and key not in given
+    }
     model_file = _render(
         "own_model.yaml",
         name=name,
         source=yaml_text(_source_settings(registered.config, folder.resolve())),
         **_binding_template_values(registered.config),
-        needed=yaml_text(needed).rstrip() if needed else "",
+        needed=list(needed),
+        parameters=yaml_text(needed | given).rstrip() if needed or given else "",
+        offered=yaml_text(offered) if offered else "",
+        sections=list(offered),
         defaults=yaml_text(defaults) if defaults else "NAME: VALUE",
     )
     study = _study_name(folder, name)
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
+    if sweep and all(PLAIN_KEY.fullmatch(key) for key in sweep):
+        study_file = _render(
+            "sweep.yaml", name=name, study=study, source=source, settings=yaml_text(sweep)
+        )
+    else:
+        example = {"sweep": "parameters.NAME: 1,2,3", **_first_question(defaults)}
+        study_file = _render("study.yaml", name=name, study=study, **example)
     return {
         f"conf/model/{name}.yaml": model_file,
-        f"conf/study/{study}.yaml": _study_from_last_sweep(folder, registered.config, name, study)
-        or _render(
-            "study.yaml",
-            name=name,
-            study=study,
-            sweep="parameters.NAME: 1,2,3",
-            **_first_question(defaults),
-        ),
+        f"conf/study/{study}.yaml": study_file,
         **_default_model_files(folder, name),
         "prefect.yaml": _render("prefect.yaml", name=name, study=study),
     }, [
@@ -216,18 +228,15 @@ def _user_model_files(
     ]
 
 
-def _study_from_last_sweep(
-    folder: Path, model: ExternalSettings, name: str, study: str
-) -> str | None:
-    """Return a study file that repeats the model's last finished sweep.
+def _last_sweep(folder: Path, model: ExternalSettings) -> tuple[str, dict[str, str]]:
+    """Return the name of the model's last finished sweep, and the values of its overrides by key.
 
-    Return None if there is no finished sweep, or if the sweep's command has a key that does not
-    match `PLAIN_KEY`.
+    Both are empty if there is no finished sweep.
     """
     with chdir(folder if folder.is_dir() else "."):
         workspace = workspace_folder()
     if not Workspace(workspace).database.is_file():
-        return None
+        return "", {}
     with opened(workspace) as (_, ledger):
         experiments = [e for e in ledger.experiments() if e.config.get("program") == model.program]
     for experiment in experiments:
@@ -240,16 +249,8 @@ def _study_from_last_sweep(
             continue
         pairs = (word.partition("=") for word in shlex.split(command.removeprefix(A_SWEEP))[1:])
         settings = {key: value for key, _, value in pairs if not key.startswith(OF_ONE_COMMAND)}
-        if not all(PLAIN_KEY.fullmatch(key) for key in settings):
-            return None
-        return _render(
-            "sweep.yaml",
-            name=name,
-            study=study,
-            source=experiment.name,
-            settings=yaml_text(settings),
-        )
-    return None
+        return experiment.name, settings
+    return "", {}
 
 
 def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str]:
