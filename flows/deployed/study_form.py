@@ -25,7 +25,7 @@ import operator
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cache, partial, reduce
+from functools import cache, reduce
 from typing import Annotated, Any, Literal
 
 from prefect import Flow
@@ -51,7 +51,6 @@ from quorumlab.flows.config.study_sweeps import (
     overrides_for,
     read_lines,
 )
-from quorumlab.flows.deployed.experiment_steps import compose_for_worker
 from quorumlab.flows.deployed.form_fields import (
     NAME_FIELD,
     FormField,
@@ -65,7 +64,6 @@ from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.derived import is_within, part_at
-from quorumlab.sim_core.runs.slices import equal_levels, is_in_slice, settings_of_point
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION, STEP
@@ -119,9 +117,7 @@ def study_form(study: str) -> Flow[..., None]:
                 changes |= sweeps[name].changes(value)
             elif value != fields[name].default:
                 settings.append(f"{fields[name].key}={override_value(value)}")
-        overrides = [choice, *overrides_for(lines, changes), *settings]
-        _expect_titled_values(config, changes, overrides)
-        return overrides
+        return [choice, *overrides_for(lines, changes), *settings]
 
     summary = f"Run the study {study}. The fields start with the values in its file."
     return flow_with_fields(FLOW, summary, fields, overrides_of)
@@ -310,37 +306,3 @@ def _spelt(value: Any) -> str:
     if isinstance(value, str):
         return value if BARE_WORD.fullmatch(value) else quoted(value)
     return override_value(value)
-
-
-def _expect_titled_values(
-    config: ExperimentConfig, changes: Mapping[Line, Sequence[str]], overrides: list[str]
-) -> None:
-    """Check that no title names a value that the form has removed from all points.
-
-    Planning finds a baseline or a `where` that names such a value, but only warns of a title.
-
-    Raises:
-        ConfigurationError: a title names such a value.
-    """
-    titles = list(config.named_titles)
-    for figure in config.named_figures.values():
-        titles += [] if isinstance(figure, str) else figure.titles
-    suspects = {}
-    for line, spellings in changes.items():
-        removed = [value for text, value in line.values.items() if text not in spellings]
-        for title in titles:
-            name, equals, value = title.partition("=")
-            if equals and f".{line.key}".endswith(f".{name}") and equal_levels(value, removed):
-                suspects[title] = {line.key: value}
-    if not suspects:
-        return
-    base, points = compose_for_worker(overrides)
-    configs = [base.with_settings(point.settings) for point in points] or [base]
-    settings = [settings_of_point(each.model_dump(mode="json"), ()) for each in configs]
-    for title, where in suspects.items():
-        if not any(map(partial(is_in_slice, where=where), settings)):
-            raise ConfigurationError(
-                f"the study has a title for {title}, but the form has removed this value. Keep "
-                "the value, or remove its title from the study's file",
-                key="titles",
-            )

@@ -13,10 +13,10 @@ from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.additions import PARENT
 from quorumlab.tasks.mlflow.client import tracking_address
-from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.tasks.mlflow.completion import KINDS
 from quorumlab.tasks.mlflow.groups import (
     MAX_COMPARED,

@@ -28,6 +28,7 @@ from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.findings.terms import point_term, result_term
 from quorumlab.sim_core.metrics.expressions import parse_expression
+from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.metrics.outcomes import as_subject
 from quorumlab.sim_core.runs.run_row import State
 
@@ -93,7 +94,9 @@ def _of_others(found: Regression, ranked: Sequence[str], runs: Runs) -> Iterator
     groups = {
         "also changed": [name for name in ranked[MAX_METRICS:] if name in shown],
         "moved, but not clearly": [name for name in ranked[MAX_METRICS:] if name not in shown],
-        "moved, and not tested": sorted(n for n in moved - {*ranked} if not is_measured(runs, n)),
+        "moved, and not tested": sorted(
+            n for n in moved - {*ranked} if not is_measured(runs, n) and own_name(n) not in ranked
+        ),
     }
     if ranked or any(groups.values()):
         groups["as before"] = [

@@ -127,9 +127,9 @@ class Night(BaseModel, frozen=True):
     def _reasons(self) -> list[str]:
         """Say why the experiment has passed, or what is still open."""
         if self.undecided:
-            results = self.undecided[0] if len(self.undecided) == 1 else ""
-            results = f"{results} is" if results else f"{len(self.undecided):,} results are"
-            text = f"There are too few replicates to know whether {results} worse"
+            metrics = list(dict.fromkeys(each.rpartition(" of ")[0] for each in self.undecided))
+            subject = f"{some(metrics)} {'are' if metrics[1:] else 'is'}"
+            text = f"There are too few replicates to know whether {subject} worse"
             if self.replicates_needed is not None and self.replicates_needed <= MOST_REPLICATES:
                 text += f"; about {self.replicates_needed:,} would tell"
             return [text]

@@ -50,7 +50,7 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
     meanings = meanings_of(changes.after)
 
     def placed(run: RunRecord, label: str, when: str) -> RunRecord:
-        config = {"model": "external", "parameters": {**places[label], WHEN: when}}
+        config = {"model": run.config["model"], "parameters": {**places[label], WHEN: when}}
         fields: dict[str, Any] = {"point": {}, "drawn": None, "origin": NO_ORIGIN}
         return replace(run, label=f"{label} {when}", config=config, meanings=meanings, **fields)
 
@@ -75,7 +75,12 @@ def _places_in_grid(words: PointWords) -> dict[str, dict[str, Any]] | None:
 
 def _figure_of(metric: str, places: Sequence[Mapping[str, Any]]) -> Figure:
     axis, *panels = (f"parameters.{name}" for name in places[0])
-    fields: dict[str, Any] = {"x": axis, "color": WHEN, "facet": panels, "titles": {"color": "experiment"}}
+    fields: dict[str, Any] = {
+        "x": axis,
+        "color": WHEN,
+        "facet": panels,
+        "titles": {"color": "experiment"},
+    }
     if len(places) == 1:
         fields = {"x": WHEN, "titles": {"x": "experiment"}}
     elif WHERE in places[0]:

@@ -10,11 +10,12 @@ from typing import NamedTuple
 import pandas as pd
 import pytest
 
-from quorumlab.dashboard.queries import metric_curves, open_ledger, step_metric_names
+from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.python.api import load
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.report.so_far import SoFar
 from tests.support.commands.inline import call
 
 FUNCTION = """
@@ -184,8 +185,7 @@ def test_load_and_dashboard(name, workspace):
     assert results.runs[f"sum({series})"].tolist() == [32, 32, 48, 48]
     assert results.runs["length"].tolist() == [4] * 4
     with open_ledger(workspace) as ledger:
-        assert series in step_metric_names(ledger, name)
-        assert sorted(metric_curves(ledger, name, series)[0].rows["value"]) == [8] * 4 + [12] * 4
+        assert re.search(r"<td>48(\.0+)?( ± 0(\.0+)?)?</td>", SoFar(ledger, name).page())
 
 
 def test_sensitivity(name):

@@ -233,7 +233,6 @@ def test_new_values_name_no_file_and_no_code(line, given, monkeypatch):
         ("comparison: {baseline: tills-2_wage-1}", r"comparison\.baseline.*tills-2"),
         ("comparison: {where: {tills: 2}}", r"comparison\.where.*no point has tills 2"),
         ("figures: {f: {y: cost, where: {tills: 2}}}", "no point has tills 2"),
-        ("titles: {tills=2: Two}", "title for tills=2, but the form has removed"),
     ],
 )
 def test_removed_value_that_the_study_names_is_refused_before_the_runs(setting, message):

@@ -13,22 +13,20 @@ import pytest
 from starlette.requests import Request
 
 from quorumlab.dashboard import app
+from quorumlab.dashboard.pacing import Pacer
 from quorumlab.dashboard.page_advice import experiment_advice, operations, read_summary
 from quorumlab.dashboard.page_compare import compare, labels_of
 from quorumlab.dashboard.page_ledger import history, proposals, votes
-from quorumlab.dashboard.page_live import resource_samples
 from quorumlab.dashboard.page_network import MAX_NODES, recorded_digests, replay_of
 from quorumlab.dashboard.queries import (
     experiments,
-    metric_curves,
-    newest_step,
     open_ledger,
     run_table,
+    runs_by_factors,
 )
 from quorumlab.sim_core.errors import LedgerFailed, UserError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.tasks.monitoring.sampling import read_resources
 from tests.unit.flows.conftest import PAGES, REPLICATES, Show
 
 NAME = "sweep"
@@ -92,14 +90,17 @@ def test_page_of_a_damaged_ledger_shows_an_error(tmp_path: Path, show: Show) -> 
 
 def test_page_keeps_its_figures_while_the_ledger_is_away(copied: Path, show: Show) -> None:
     page = show("live", copied)
-    figures = {metric.label: metric.value for metric in page.metric}
-    assert figures["Steps"] == str(REPLICATES * 30)  # of the latest experiment
+    progress = (
+        f"**finished**: {REPLICATES} of {REPLICATES} runs finished"  # of the latest experiment
+    )
+    assert page.markdown[0].value == progress
     (copied / "ledger.db").rename(copied / "away.db")
     (copied / "ledger.json").write_text("{")
     page.run()
     assert not page.error
     assert page.warning[0].value.startswith("Stale")
-    assert {m.label: m.value for m in page.metric}["Steps"] == figures["Steps"]
+    assert page.markdown[0].value == progress
+    assert page.get("iframe")
 
 
 def test_health_names_what_is_wrong(
@@ -124,19 +125,33 @@ def test_progress_is_that_of_the_ledger(ledger: Ledger) -> None:
     runs = run_table(ledger, NAME)
     assert (len(runs), runs["steps"].sum(), set(runs["state"])) == (RUNS, RUNS * 30, {"finished"})
     assert list(runs["point"].unique()) == ["few", "many", "few_late", "many_late"]
-    assert newest_step(ledger, NAME)["nodes_up"] == RUNS * 12
 
 
-def test_curves_are_means_of_the_rows(ledger: Ledger, finished: Path) -> None:
-    (table,) = metric_curves(ledger, NAME, "tp")
-    found = table.to_frame().set_index(["point", "step"])
-    assert len(found) == 4 * 30
-    ((mean,),) = sql(
-        finished,
-        "SELECT avg(m.tp) FROM metrics m JOIN experimentrun e ON e.run = m.run "
-        f"WHERE e.experiment = '{NAME}' AND e.point = 0 AND m.step = 17",
-    )
-    assert found.loc[("few", 17), "value"] == pytest.approx(mean)
+def test_runs_have_a_column_for_each_factor(ledger: Ledger) -> None:
+    runs = runs_by_factors(ledger, NAME).drop_duplicates("point").set_index("point")
+    assert runs.loc["many_late", ["adversary.share", "consensus.vote_deadline"]].tolist() == [
+        0.4,
+        6,
+    ]
+
+
+def test_report_of_a_running_experiment_takes_a_fiftieth_of_the_machine() -> None:
+    now, used = [0.0], [0.0]
+
+    def report():
+        used[0] += 0.8
+        now[0] += 0.8
+        return now[0]
+
+    pacer = Pacer(lambda: now[0], lambda: used[0], n_processors=2)
+    while now[0] < 3_600:  # a page asks every five seconds, and there are always new runs
+        pacer.get("e", now[0], report, may_wait=True)
+        now[0] += 5
+    assert 0.015 < used[0] / (2 * now[0]) <= 0.0205
+    final = pacer.get("e", "ended", report, may_wait=False)
+    assert final.answer == now[0]
+    now[0] += 1_000
+    assert pacer.get("e", "ended", report, may_wait=False) is final
 
 
 def test_history_of_a_proposal_has_its_votes_and_its_decision(
@@ -219,8 +234,6 @@ def test_advice_is_that_of_the_last_command(copied: Path) -> None:
     assert [severity for severity, _, _ in found] == ["high", "critical"]
 
 
-def test_operations_and_resources_are_those_of_the_files(finished: Path) -> None:
+def test_operations_are_those_of_the_files(finished: Path) -> None:
     table = operations(read_summary(Workspace(finished), NAME)).set_index("operation")
     assert table.loc["run", "count"] == RUNS
-    place = finished / "experiments" / NAME
-    assert len(resource_samples(place)) == len(read_resources(place))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -143,7 +144,7 @@ def test_broken_run_is_quarantined_and_restored_by_replay(tmp_path: Path, change
     assert [point["f1"].n for point in refused.findings.points] == [1, 2]
 
     status = call("status", "small", "--workspace", str(tmp_path), columns=80).out
-    assert f"{victim.run_id[:12]} quarantined: " in status
+    assert re.search(rf"1 run quarantined at .*\(run {victim.run_id[:12]}\)", status)
     assert call("replay", victim.run_id[:12], "--workspace", str(tmp_path)).code == 0
     assert call("verify", "--workspace", str(tmp_path)).code == 0
     healed = run_inline(tmp_path, *strict)

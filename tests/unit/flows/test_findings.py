@@ -200,8 +200,8 @@ def test_scenarios_repeat_the_warnings_of_their_calibration():
 
 KINDS = {
     "one point": ([], "y is "),
-    "sweep": (["script.x=0,9", "comparison.metrics=[y:lower]"], "x-9 is worse"),
-    "until": (["script.x=0,5,9", "experiment.until={best: 'y:lower', within: 1}"], "x-0"),
+    "sweep": (["script.x=0,9", "comparison.metrics=[y:lower]"], "x 9 is worse"),
+    "until": (["script.x=0,5,9", "experiment.until={best: 'y:lower', within: 1}"], "x 0 has"),
     "sample": (["design=sobol", "design.samples=4", f"design.factors={RANGE}"], "y rises"),
     "morris": (["design=morris", "design.samples=4", f"design.factors={RANGE}"], "depends most"),
     "search": (

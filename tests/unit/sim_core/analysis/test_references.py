@@ -130,9 +130,9 @@ def test_headline_says_what_is_not_known():
         replicates_needed=40,
     )
     assert night.headline == (
-        "Since a: model.py changed. There are too few replicates to know whether catch of x and "
-        "stock of x are worse; about 40 would tell."
+        "Since a: model.py changed. There are too few replicates to know whether catch and "
+        "stock are worse; about 40 would tell."
     )
     assert night.to_markdown().startswith("# b: passed, but too few replicates to know\n")
     hopeless = night.model_copy(update={"replicates_needed": 79_000})
-    assert hopeless.headline.endswith("stock of x are worse.")
+    assert hopeless.headline.endswith("catch and stock are worse.")

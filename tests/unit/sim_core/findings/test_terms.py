@@ -62,6 +62,6 @@ def test_only_the_users_descriptions_of_metrics_are_titles():
     declared = {"y": Metric(title="Wait", unit="min")}
     of_model = subject_of(Meanings(declared))
     assert of_model.tables[0].heads == ["point", "y (min)"]
-    assert first_column(of_model)[0] == "rule-fifo_load-1"
+    assert first_column(of_model)[0] == "rule fifo, load 1"
     of_user = subject_of(Meanings(declared, is_described_by_user=True))
     assert of_user.tables[0].heads == ["point", "Wait (min)"]
