@@ -11,7 +11,8 @@ from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import runs_by_factors
 from quorumlab.dashboard.reports import has_few_runs, paced_report
 from quorumlab.flows.services.experiment_pages import experiment_pages
-from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
+from quorumlab.flows.services.mlflow_pages import ALL_POINTS, links_on
+from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.counts import RunCounts, run_counts
@@ -64,8 +65,10 @@ def _links(name: str) -> None:
     folder = ui.workspace().folder
     if prefect := experiment_pages(name, folder).get(IN_PREFECT):
         st.link_button("In Prefect", prefect)
+    # Only the workspace's own server is asked, and never an address that the ledger names.
+    server = address_of(folder, MLFLOW)
     with suppress(ServiceUnavailable):  # the sidebar still links to MLflow's first page
-        if ui.query(progress_of, name) and (mlflow := mlflow_links(name, folder).get(ALL_POINTS)):
+        if server and (mlflow := links_on(server, name).get(ALL_POINTS)):
             st.link_button("In MLflow", mlflow)
     report = ui.workspace().experiment(name) / PAGE
     if report.is_file():

@@ -13,7 +13,6 @@ from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.additions import PARENT
 from quorumlab.tasks.mlflow.client import tracking_address
@@ -72,10 +71,18 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
         if server is None:
             return {}
         mark = Owner(ledger, experiment, place.folder).mark
+    return links_on(server, name, mark)
+
+
+def links_on(server: str, name: str, mark: str | None = None) -> dict[str, str]:
+    """Like `mlflow_links`, for a given server. `mark` identifies the workspace on a shared one.
+
+    Raises:
+        ServiceUnavailable: the server does not answer.
+    """
     search_filter = runs_filter(name, mark)
     runs = _search_points(server, search_filter, "point")
-    if not runs and experiment.state not in ENDED:
-        runs = _search_points(server, search_filter, KINDS["point"])
+    runs = runs or _search_points(server, search_filter, KINDS["point"])
     if not runs:
         return {}
     experiment_id = runs[0]["info"]["experiment_id"]

@@ -42,12 +42,10 @@ from quorumlab.tasks.mlflow.curves import (
 )
 from quorumlab.tasks.mlflow.descriptions import first_error, own_parameters, with_error
 from quorumlab.tasks.mlflow.names import (
-    LABEL,
     RESULT,
     STARTED,
     first_result,
     outcome_keys,
-    run_names,
     settings_of,
 )
 from quorumlab.tasks.outcome import Outcome
@@ -193,10 +191,9 @@ def contents_of(
     first_metric = first_result(results.meanings.main(keys), results.records[0])
     measured = conclusion.outcomes or results
     keys_by_outcome = _outcome_keys(measured) or outcome_keys(filter(None, [first_metric]))
-    names = run_names(results.records)
     points = [
         Content(
-            name=names[records[0].label],
+            name=records[0].label,
             kind="point",
             records=records,
             params=params[index],
@@ -205,7 +202,6 @@ def contents_of(
                 flat_intervals(results.points[index], keys), keys.get(first_metric or "")
             ),
             tags=settings[index].tags
-            | {LABEL: records[0].label}
             | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
             parent=WHOLE,
             curves=partial(point_curves.values, number),
@@ -223,7 +219,6 @@ def contents_of(
         for n, run in enumerate(runs)
     ]
     tags = _common_items(point.tags for point in points)
-    tags.pop(LABEL, None)
     metrics = dict.fromkeys(keys_by_outcome.values(), math.nan)  # see `names.py` for the reason
     metrics |= _means_over(points, [RESULT + keys.get(first_metric or "", "")]) | dict(
         conclusion.metrics
@@ -270,11 +265,11 @@ def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]
     )
 
 
-def outline_of_point(first: RunRecord, name: str) -> Content:
+def outline_of_point(first: RunRecord) -> Content:
     """Return the content of a point that has no results yet, given the point's first run."""
     params = settings_of({0: first})[0].params
     note = own_parameters(params)
-    return Content(name, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
+    return Content(first.label, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
 
 
 def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool) -> Content:

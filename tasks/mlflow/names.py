@@ -31,18 +31,16 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.metrics.expressions import MISSING, parse_expression, parse_threshold
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.slices import PART
 from quorumlab.sim_core.text.escaping import mlflow_keys
-from quorumlab.sim_core.text.messages import shortened
 
 OWN = "parameters."
 RESULT = "Result/"
@@ -52,13 +50,10 @@ STARTED = "started"
 """Parameter with the experiment's start time, which distinguishes the points of two sweeps."""
 TAG = "quorumlab."
 OF_THE_RUN = re.compile(
-    "experiment|kind|workspace|subject|content|state|run_key|replaced_by|lacks_files|label"
+    "experiment|kind|workspace|subject|content|state|run_key|replaced_by|lacks_files"
     "|commit|uncommitted_changes|model_version"
 )
 """Matches the names of quorumlab's tags that do not represent settings."""
-LABEL = f"{TAG}label"
-SHOWN_OF_A_NAME = 14
-"""About so many characters of a nested run's name fit into MLflow's list."""
 UNSET = ("null", "", "[]", "{}")
 
 
@@ -116,24 +111,6 @@ def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> di
         if key.startswith(TAG) and not OF_THE_RUN.fullmatch(name):
             settings[name] = text
     return settings
-
-
-def run_names(runs: Sequence[RunRecord]) -> dict[str, str]:
-    """Return the name of each point's run, by label.
-
-    That is the label. Only if MLflow's list would cut different labels to the same beginning, the values go
-    first, as in `5, 2 (delivery_interval-5_reorder_threshold-2)`.
-    """
-    words = PointWords.of(runs)
-    if len({label[:SHOWN_OF_A_NAME] for label in words.places}) == len(words.places):
-        return {label: label for label in words.places}
-    names = {}
-    for label, (name, values) in words.pieces.items():
-        start = ", ".join(
-            filter(None, [*(shortened(text, SHOWN_OF_A_NAME) for _, text in values), name])
-        )
-        names[label] = f"{shortened(start, 100)} ({label})" if values else label
-    return names
 
 
 def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:

@@ -75,6 +75,7 @@ from quorumlab.tasks.mlflow.groups import (
     follow_renames,
     provide_group,
 )
+from quorumlab.tasks.mlflow.list_names import listed_names, show_names
 from quorumlab.tasks.mlflow.old_views import delete_view
 from quorumlab.tasks.mlflow.owner import (
     BEGAN,
@@ -226,7 +227,9 @@ def publish_experiment(
         replaceable.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
         for old, successor in _successors(replaceable, contents, ids, earlier_labels):
             _retire(target, old, successor, settings)
-    point_ids = {point.records[0].label: ids[point.subject] for point in points}
+    point_ids = {point.name: ids[point.subject] for point in points}
+    if owner.is_local:
+        show_names(workspace, listed_names([point.records[0] for point in points]), point_ids)
     return Published(point_ids, ids[whole.subject], problems)
 
 
@@ -368,14 +371,11 @@ def _successors(
     quorumlab 0.1, which have no tag that identifies their point.
     """
     ids_by_name = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
-    ids_by_name |= {
-        f"point {c.records[0].label}": ids[c.subject] for c in contents if c.kind == "point"
-    }
     current = set(ids.values())
     for run in runs:
         if run.info.run_id not in current:
             tags = run.data.tags
-            name = labels.get(run.info.run_id, run.info.run_name)
+            name = labels.get(run.info.run_id, tags.get(NAME, run.info.run_name))
             yield run, ids.get(tags.get(SUBJECT, "")) or ids_by_name.get(f"{tags.get(KIND)} {name}")
 
 
@@ -406,7 +406,7 @@ def _retire(target: Target, old: Run, successor: str | None, settings: Collectio
                 _delete(client, [old], target.workspace)
             return
     client.set_tag(run, KIND, SUPERSEDED)
-    client.set_tag(run, NAME, f"{old.info.run_name} ({SUPERSEDED})")
+    client.set_tag(run, NAME, f"{old.data.tags.get(NAME, old.info.run_name)} ({SUPERSEDED})")
 
 
 def delete_published(

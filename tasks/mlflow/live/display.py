@@ -7,6 +7,7 @@ import statistics
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from functools import cached_property
 from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -48,8 +49,9 @@ from quorumlab.tasks.mlflow.content import (
 from quorumlab.tasks.mlflow.creation import end_run
 from quorumlab.tasks.mlflow.descriptions import with_error
 from quorumlab.tasks.mlflow.groups import follow_renames, provide_group
+from quorumlab.tasks.mlflow.list_names import listed_names, show_names
 from quorumlab.tasks.mlflow.live.tally import PointTally, Tally
-from quorumlab.tasks.mlflow.names import RESULT, first_result, outcome_keys, run_names
+from quorumlab.tasks.mlflow.names import RESULT, first_result, outcome_keys
 from quorumlab.tasks.mlflow.owner import BEGAN, KIND, Owner, owner_of
 from quorumlab.tasks.mlflow.reminders import Reminder
 
@@ -87,7 +89,6 @@ class Display:
         self._sent: dict[int, Mapping[str, float]] = {}
         self._waiting: dict[int, None] = {}
         """An ordered set of the points to send. In each, a run has ended since it was last sent."""
-        self._names: dict[str, str] = {}
         self._showing_error: set[str] = set()
         """The IDs of the MLflow runs whose description already shows an error."""
 
@@ -110,6 +111,7 @@ class Display:
         if not due:
             return
         n_runs = len(tally.points)
+        new = [index for index in due if index != WHOLE and index not in self._runs]
         try:
             with mlflow_client(
                 self._tracking, self._workspace, MlflowUnwatched, n_runs=n_runs
@@ -122,6 +124,13 @@ class Display:
         except ServiceUnavailable:
             self._place = None  # a response may have been lost, or a user deleted a run
             raise
+        if new and place.owner.is_local:
+            run_ids = {tally.points[index].first.label: self._runs[index].run_id for index in new}
+            show_names(self._workspace, self._listed_names, run_ids)
+
+    @cached_property
+    def _listed_names(self) -> dict[str, str]:
+        return listed_names([point.first for point in self._tally.points.values()])
 
     def _point_metrics(self, index: int, keys: Mapping[str, str]) -> dict[str, float]:
         """Return the metrics of a point, or an empty dict if none of its runs has ended.
@@ -176,12 +185,9 @@ class Display:
 
     def _outline(self, index: int) -> Content:
         tally = self._tally
-        firsts = [point.first for point in tally.points.values()]
         if index != WHOLE:
-            first = tally.points[index].first
-            if first.label not in self._names:
-                self._names = run_names(firsts)
-            return outline_of_point(first, self._names[first.label])
+            return outline_of_point(tally.points[index].first)
+        firsts = [point.first for point in tally.points.values()]
         return outline_of_whole(tally.name, firsts, is_sample=tally.has_means)
 
     def _send(

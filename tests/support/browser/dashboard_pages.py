@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from playwright.sync_api import Locator, Page, Request, ViewportSize, expect
+from playwright.sync_api import FrameLocator, Locator, Page, Request, ViewportSize, expect
 
 DESKTOP = ViewportSize(width=1280, height=900)
 PHONE = ViewportSize(width=390, height=844)
@@ -63,6 +63,11 @@ class Dashboard:
         """Return the tile with a title."""
         label = self.page.get_by_test_id("stMetricLabel").get_by_text(title, exact=True)
         return self.page.get_by_test_id("stMetric").filter(has=label)
+
+    @property
+    def report(self) -> FrameLocator:
+        """The report within the page."""
+        return self.page.frame_locator("iframe")
 
     def slider(self, label: str) -> Locator:
         """Return the slider whose name begins with a label."""

@@ -62,13 +62,13 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     expect(artifacts_of(page)).to_contain_text("Answer")
     picture("flow_run")
     open_answer(page)
-    expect(page.get_by_text("quota-4.0 is better").first).to_be_visible()
+    expect(page.get_by_text("quota 4 is better").first).to_be_visible()
     expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
     picture("answer")
     page.goto("about:blank")  # or a request of Prefect's page would count as the dashboard's
     dashboard = Dashboard(page, services.entries["dashboard"]["address"])
     page.goto(f"{dashboard.address}/?experiment=Two-quotas")
-    expect(dashboard.tile("Runs finished")).to_contain_text("10")
+    expect(page.get_by_text("10 of 10 runs finished")).to_be_visible()
     assert dashboard.foreign == []
     deployments = {
         d["name"]: d["id"] for d in services.ask("POST", "deployments/filter", {}).json()
@@ -99,8 +99,17 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
     assert state["type"] == "FAILED"
     assert "data/growth.csv changed" in state["message"]
     page = services.ask("GET", "artifacts/regression/latest").json()["data"]
-    assert "strict is worse" in page
+    assert "is worse than before at" in page
+    assert "| point | quota | metric | before | now |" in page
     night = state["message"].split()[-1]
+    assert flow_run["name"] == night
+    report = (project.workspace / "experiments" / night / "report.html").read_text()
+    assert report.index(f"{night}: worse") < report.index("<header>")
+    client = MlflowClient(services.entries["MLflow"]["address"])
+    group = client.get_experiment_by_name("example").experiment_id
+    (worse,) = client.search_runs([group], f"run_name = '{night}'")
+    assert worse.info.status == "FAILED"
+    assert worse.data.tags["mlflow.note.content"].startswith("**Worse.** Since ")
     assert night in run(project, "accept", night)
     with httpx.Client(
         base_url=f"{services.entries['MLflow']['address']}/api/2.0/mlflow", timeout=60
@@ -112,6 +121,8 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
         }
         (accepted,) = mlflow.post("runs/search", json=question).json()["runs"]
     assert "data/growth.csv changed" in str(accepted["data"]["tags"])
+    assert accepted["info"]["status"] == "FINISHED"
+    assert "Worse" not in client.get_run(worse.info.run_id).data.tags["mlflow.note.content"]
     assert lost_in_mlflow(MlflowClient(services.entries["MLflow"]["address"]), "night") == []
     assert lost_in_flow_run(partial(services.ask, "POST"), flow_run["id"], "night") == []
 

@@ -81,14 +81,17 @@ def test_live_page_follows_an_experiment(
     program.wait_for(running, lambda: bool(program.query("SELECT 1 FROM run WHERE steps = 5")))
     dashboard.open("Live")
     dashboard.refresh_every_second()
-    expect(dashboard.tile("State")).to_contain_text("running")
-    steps = dashboard.tile("Steps").inner_text()
-    expect(dashboard.tile("Steps")).not_to_have_text(steps)
-    expect(dashboard.tile("Steps per minute")).to_be_visible()
-    picture("live_running")
+    progress = dashboard.page.get_by_text(re.compile("runs finished"))
+    expect(progress).to_contain_text("running")
+    expect(progress).not_to_have_text(progress.inner_text())
+    expect(dashboard.report.get_by_text("Provisional answer")).to_be_visible()
+    for title in ("Runs", "Resources"):
+        dashboard.page.get_by_text(title, exact=True).click()
+    expect(dashboard.page.get_by_text("Processors and memory of the last")).to_be_visible()
+    expect(dashboard.page.get_by_test_id("stException")).to_have_count(0)
     running.send_signal(signal.SIGINT)
     running.communicate(timeout=60)
-    expect(dashboard.tile("State")).to_contain_text("interrupted")
+    expect(progress).to_contain_text("To continue: quorumlab resume long")
     dashboard.open("Advice")
     expect(dashboard.page.get_by_text("quorumlab resume long")).to_be_visible()
     picture("advice_interrupted")
@@ -99,7 +102,7 @@ def test_figures_stay_while_the_ledger_is_away(
 ) -> None:
     dashboard.open("Live")
     dashboard.choose("Experiment", NAME)
-    expect(dashboard.tile("State")).to_contain_text("finished")
+    expect(dashboard.page.get_by_text("finished", exact=True)).to_be_visible()
     dashboard.wait_until_idle()
     ledger = program.workspace / "ledger.db"
     away = ledger.rename(program.workspace / "away.db")
@@ -107,7 +110,7 @@ def test_figures_stay_while_the_ledger_is_away(
         dashboard.refresh_every_second()  # reloads the whole page
         stale = dashboard.page.get_by_text(re.compile("^Stale, read "))
         expect(stale.first).to_be_visible()
-        expect(dashboard.tile("State")).to_contain_text("finished")
+        expect(dashboard.page.get_by_text("finished", exact=True)).to_be_visible()
         picture("stale")
     finally:
         away.rename(ledger)

@@ -1,0 +1,24 @@
+"""MLflow's list tells points apart, and scripts still find them by their labels."""
+
+from mlflow import MlflowClient
+
+from tests.support.commands.projects import ran, write
+
+
+def test_long_labels_are_listed_by_their_values_and_found_by_their_names(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({"m.py": "def f(delivery_interval=1, size=1): return {'y': delivery_interval * size}"})
+    sweep = "parameters.delivery_interval=5,10", "parameters.size=2,3", "experiment.replicates=1"
+    ran("-m", "--model", "m.py:f", *sweep, "tracking=mlflow_local")
+    client = MlflowClient(f"sqlite:///{tmp_path}/workspace/mlflow.db")
+    groups = [each.experiment_id for each in client.search_experiments()]
+    points = client.search_runs(groups, "tags.`quorumlab.kind` = 'point'")
+    assert {run.info.run_name.partition(" (")[0] for run in points} == {
+        "5, 2",
+        "5, 3",
+        "10, 2",
+        "10, 3",
+    }
+    (found,) = client.search_runs(groups, "run_name = 'delivery_interval-10_size-3'")
+    assert found.data.metrics["y"] == 30
+    assert found.data.tags["mlflow.runName"] == "delivery_interval-10_size-3"
