@@ -133,12 +133,12 @@ def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[State
     overall = [c for c in found.overall if c.metric == metric and not is_everywhere]
     for each in overall:
         lead = f"{subject} is {each.verdict}"
-        text = f"{lead} than before on average over the points: {_figures(each)}"
+        text = f"{lead} than {_then(each)} on average over the points: {_figures(each)}"
         yield Statement(text, each.caution, lead, each.verdict, aside=_size(each))
     for verdict in verdicts:
         lead = f"{subject} is {verdict}"
         (where, largest) = _largest(groups[verdict], n_points)
-        text = f"{lead} than before {where}{_example(groups[verdict], largest)}"
+        text = f"{lead} than {_then(largest)} {where}{_example(groups[verdict], largest)}"
         n_open = len(groups[Verdict.TOO_FEW])
         if n_open and verdict == verdicts[-1]:
             text += f". It is inconclusive at {n_open:,} more"
@@ -152,6 +152,11 @@ def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[State
             text = _inconclusive(groups[verdict], where, largest)
         yield Statement(text, largest.caution)
         verdicts.append(verdict)
+
+
+def _then(each: Comparison) -> str:
+    """Return `before`, or `in NAME` for a result of a scheduled study that has kept an older reference."""
+    return each.baseline.removeprefix(f"{each.point} ")
 
 
 def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) -> str:

@@ -15,7 +15,7 @@ from tests.support.docs.pages import (
 
 def test_commands_of_the_readme_work(program: Program) -> None:
     output = follow_page(program, README)
-    assert "speed-1.5 is better" in output
+    assert "speed 1.5 is better" in output
     assert_output_is_shown(README, output)
     assert (program.folder / "workspace/experiments/staffing/plots/time.png").is_file()
     waits = pd.read_csv(program.folder / "results.csv").groupby("speed")["wait"].mean()

@@ -146,7 +146,7 @@ def test_sweep_shows_its_results(workspace, monkeypatch):
     (answer,) = listed_artifacts(run)
     assert answer.key is None
     assert answer.data.startswith("# triggered\n\n4 of 4 runs finished")
-    assert "| verdict | point |" in answer.data
+    assert "| adversary.share | verdict |" in answer.data
 
 
 @pytest.mark.nightly

@@ -64,7 +64,7 @@ def test_the_same_command_says_what_an_edit_has_done():
     sweep("1,2")
     sweep("5")  # neither another question nor a broken version is what came before
     edit("delay = 0", "delay = 0 / (2 - staff)")
-    assert "3 runs now fail, at staff-2" in sweep("1,2").out
+    assert "3 runs now fail, at staff 2" in sweep("1,2").out
     edit("delay = 0 / (2 - staff)", "delay = 10")
     said = sweep("1,2").out
     assert "model.py changed\n• wait is worse than before at both points" in said
@@ -82,7 +82,7 @@ def test_today_against_yesterday():
     rows = pd.read_csv("a.csv")
     assert rows.baseline.tolist() == [f"monday/staff-{n}" for n in (3, 2, 1)]
     assert ({*rows.difference}, {*rows.verdict}) == ({10}, {"worse"})
-    assert "new points: staff-4" in said
+    assert "new points: staff 4" in said
     assert "than before at all 3 points" in Path("a.html").read_text()
     assert said.startswith(call("compare", "monday", "tuesday").out)
     assert "--against monday --csv" in call("compare", "monday", "tuesday", "--csv", "b.csv").err

@@ -56,7 +56,7 @@ def test_small_losses_add_up_from_a_night_of_0_5_until_they_are_accepted():
     do("clean")
     worse = night("c", 106)
     assert (worse.status, worse.reference) == ("worse", "b")
-    assert "with base in a" in worse.headline
+    assert "worse than in a at base" in worse.headline
     do(*worse.notes[0].partition("run: quorumlab ")[2].split())
     do("accept", "c")
     after = night("d", 109)

@@ -146,7 +146,7 @@ def test_worse_night_fails_its_flow_and_sends_an_alert(monkeypatch):
         monkeypatch.setenv("QUORUMLAB_ALERT_URLS", receiver.address.replace("http", "json"))
         with pytest.raises(RunFailed, match=r"quorumlab accept example-\d{4}-\d\d-\d\d$"):
             study("example", fail_on_worse=True)
-    assert "cost.txt changed. default is worse" in json.loads(receiver.bodies[-1])["message"]
+    assert "cost.txt changed. cost_per_day is worse" in json.loads(receiver.bodies[-1])["message"]
 
 
 @pytest.mark.nightly

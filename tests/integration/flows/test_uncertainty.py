@@ -77,7 +77,7 @@ def test_table_of_the_tutorial_on_cohort_models_is_reproduced():
         378_875,
     ]
     assert [x for x, p in points.items() if p["dominated_by"]] == ["A"]
-    assert "72,988 from strategy-usual to strategy-B; then 125,764 from" in said
+    assert "72,988 from strategy usual to strategy B; then 125,764 from" in said
     assert "in every run" in said
     assert "identical" not in said
     factors = override_value({"parameters": sick_sicker.DISTRIBUTIONS})

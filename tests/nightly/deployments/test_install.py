@@ -69,7 +69,7 @@ def test_libraries_stay_and_a_sweep_goes_through_every_service(shell, wheel, sou
             experiment.replicates=5 executor=ray_local collect.every=1 2>&1
     """)
     assert re.search(r"total +30\.0\d* ± \S+ +90\.0", output), output  # 3 savers, 10 steps
-    assert "income-3 is higher" in output
+    assert "income 3 is higher" in output
     assert "warning" not in output
     assert (tmp_path / "workspace/mlflow.db").is_file()
     output = shell.run(f"""

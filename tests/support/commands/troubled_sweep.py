@@ -38,7 +38,7 @@ def follow_troubled_sweep(program, gate, *overrides):
     (hung,) = re.findall(
         r"^(\w{12}) \(base\) on .* for \d+ \w+, at step 7 of 10", status, re.MULTILINE
     )
-    failed = re.findall(r"^(\w{12}) failed: ", status, re.MULTILINE)
+    failed = re.findall(r"^1 run failed: .* \(run (\w{12})\)$", status, re.MULTILINE)
     logs = {
         int(re.search(r"seed +(\d+)", text)[1]): text
         for text in (said("logs", run) for run in (hung, *failed))

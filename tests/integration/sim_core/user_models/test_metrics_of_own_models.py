@@ -60,7 +60,7 @@ def run(model, name, *overrides):
 
 def test_declared_metrics_change_the_wording_and_no_run():
     plain = run("shop", "a", "parameters.speed=1,2", "comparison.metrics=[cost:lower]")
-    assert "speed-2 is worse in cost" in plain
+    assert "speed 2 is worse in cost" in plain
     declared = "metrics.wait={better: lower, unit: min, phrase: 'customers wait {} minutes'}"
     worded = run("shop", "a", "parameters.speed=1,2", declared, "metrics.cost=lower")
     for part in ("(10 reused)", "wait (min)", "is better: customers wait 25", "is worse in cost"):
@@ -107,7 +107,7 @@ def test_peak_and_length_of_runs_that_end_alike():
 
 def test_labels_show_the_sign_and_those_without_it_still_resolve():
     shown = run("shop", "a", "parameters.speed=-2,1,2", "comparison.baseline=speed-2-3")
-    assert "speed-1 is lower in cost: 0.5 vs 1.75 with speed-2" in shown
+    assert "speed 1 is lower in cost: 0.5 vs 1.75 with speed 2" in shown
     assert load("a").runs["label"].unique().tolist() == ["speed--2", "speed-1", "speed-2"]
     assert set(load("a").compare("speed-2-1")["baseline"]) == {"speed--2"}
 

@@ -147,7 +147,7 @@ def test_identical_replicates_are_exact_only_if_declared():
     (warning,) = found.warnings
     assert "comparison.deterministic=true" in warning
     assert found.said.count("no randomness") == 1
-    assert "(13.0), followed by firms-3 and firms-2" in found.said
+    assert "(13.0), followed by firms 3 and firms 2" in found.said
     assert "price falls with firms (16 to 13)" in found.said
     assert "uses no random" not in methods("price")
 

@@ -60,7 +60,7 @@ def means(frame, metric):
 
 def test_printed_units_are_converted_in_verdicts_series_and_files():
     shown = run("m.py:prints", "a", "parameters.ms=500,2000", "metrics.latency=lower")
-    assert "ms-2000 is worse" in shown
+    assert "ms 2000 is worse" in shown
     assert "latency (ms)" in shown
     results = load("a", metrics=["max(latency)", "sum(latency>1000)"])
     assert means(results.runs, "latency") == pytest.approx([505, 2005], abs=5)

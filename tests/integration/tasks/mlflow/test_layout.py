@@ -69,9 +69,7 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
     *points, whole = sorted(
         runs_in(client_of(folder), "model"), key=lambda r: PARENT not in r.data.tags
     )
-    assert re.fullmatch(
-        rf"\w+ \d\d \d\d:\d\d (limit, speed|speed, limit) \({done.name}\)", whole.info.run_name
-    )
+    assert whole.info.run_name == done.name
     assert [point.data.tags[PARENT] for point in points] == [whole.info.run_id] * 4
     assert {run.info.user_id for run in (whole, *points)} == {getpass.getuser()}
     assert {point.data.params["parameters.limit"] for point in points} == {"null", "3"}

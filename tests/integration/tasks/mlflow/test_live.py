@@ -111,6 +111,8 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     assert seen[0]["size-2"].data.params["parameters.size"] == "2"
     results = {name: each.data.metrics.pop("Result/y") for name, each in seen[-1].items()}
     assert results == {"size-1": 21, "size-2": 50, "mine": 35.5}
+    outcomes = {name: str(each.data.metrics.pop("Outcome/y")) for name, each in seen[-1].items()}
+    assert outcomes == {"size-1": "21.0", "size-2": "50.0", "mine": "nan"}
     assert {name: each.data.metrics for name, each in seen[-1].items()} == {
         "size-1": {"live/finished": 3, "live/failed": 0, "live/planned": 3, "live/mean/y": 21},
         "size-2": {"live/finished": 2, "live/failed": 1, "live/planned": 3, "live/mean/y": 50},
@@ -119,9 +121,10 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     client, final = client_of(folder), by_name(folder)
     assert lost == lost_in_mlflow(client, "watched to its end") == []
     assert ids(final) == ids(seen[0])
-    assert {next(iter(each.data.metrics.items())) for each in final.values()} == {
-        ("Result/y", mean) for mean in results.values()
-    }
+    for name, each in final.items():  # MLflow opens on the first metric, and draws no NaN
+        first, value = next(iter(each.data.metrics.items()))
+        assert (first, str(value)) == ("Outcome/y", outcomes[name])
+        assert each.data.metrics["Result/y"] == results[name]
     for runs in (seen[0], final):
         assert runs["size-2"].data.tags["mlflow.parentRunId"] == runs["mine"].info.run_id
     assert by_name(folder, "FAILED").keys() == {"size-2", "mine"}
@@ -136,7 +139,8 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
 @pytest.mark.nightly
 def test_killed_extension_leaves_the_result_and_is_continued(folder, watch):
     def results():
-        return {name: each.to_dictionary() for name, each in by_name(folder, "FINISHED").items()}
+        finished = by_name(folder, "FINISHED")
+        return {name: repr(each.to_dictionary()) for name, each in finished.items()}
 
     run(folder, ProgressListener(), *SWEEP)
     assert not list(folder.glob("mlflow.running*"))

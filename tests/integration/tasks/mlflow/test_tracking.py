@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 import shutil
 import sqlite3
@@ -72,7 +73,11 @@ def content(folder: Path) -> dict[str, Any]:
         found[name] = {
             "status": each.info.status,
             "params": data.params,
-            "metrics": {k: v for k, v in data.metrics.items() if not k.startswith("system/")},
+            "metrics": {
+                key: "NaN" if math.isnan(value) else value  # so that it equals itself
+                for key, value in data.metrics.items()
+                if not key.startswith("system/")
+            },
             "curve": [
                 (point.step, point.value, point.timestamp)
                 for point in client.get_metric_history(each.info.run_id, "steps/messages_sent")

@@ -8,8 +8,8 @@ from typing import Any
 import httpx
 import pytest
 
-from quorumlab.tasks.prefect import artifacts as prefect_artifacts
-from quorumlab.tasks.prefect.artifacts import ProgressArtifact
+from quorumlab.tasks.prefect import progress_artifact
+from quorumlab.tasks.prefect.progress_artifact import ProgressArtifact
 
 
 @pytest.mark.parametrize(("is_over", "errors"), [(True, []), (False, [RuntimeError])])
@@ -26,8 +26,8 @@ def test_closed_client_is_an_error_only_during_the_flow(
         client.get("http://127.0.0.1:9")
 
     monkeypatch.setattr(threading, "excepthook", raised.append)
-    monkeypatch.setattr(prefect_artifacts, "create_progress_artifact", send)
-    monkeypatch.setattr(prefect_artifacts, "CLOSE_SECONDS", 0.01)
+    monkeypatch.setattr(progress_artifact, "create_progress_artifact", send)
+    monkeypatch.setattr(progress_artifact, "CLOSE_SECONDS", 0.01)
     progress = ProgressArtifact(10)
     assert sending.wait(60)
     if is_over:

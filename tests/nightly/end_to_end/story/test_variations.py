@@ -50,7 +50,7 @@ def test_form_of_a_published_model_runs_on_ray(project):
     sent = services.trigger("model/schelling", {"homophily": [0.2, 0.6], "name": "form"})
     assert services.end_of(sent) == ("COMPLETED", "")
     summary = services.ask("GET", "artifacts/summary/latest").json()["data"]
-    assert "homophily-0.6 is lower" in summary
+    assert "homophily 0.6 is lower" in summary
     assert "Ray worker" in summary
 
 

@@ -24,7 +24,7 @@ def released(commit, path, folder):
 
 def test_readme_of_the_first_release(program, tmp_path):
     output = follow_page(program, released("ab4ed16", "README.md", tmp_path))
-    assert "share-0.2 is worse" in output
+    assert "share 0.2 is worse" in output
     assert "+26" in output  # it showed +0.261
 
 
@@ -32,7 +32,7 @@ def test_readme_of_the_second_release(program, tmp_path):
     blocks = blocks_of(released("5c4aa13", "docs/guides/traffic.md", tmp_path))
     execute(program, sys.executable, "-c", next(b.text for b in blocks if b.language == "python"))
     output = follow_page(program, released("5c4aa13", "README.md", tmp_path))
-    assert "speed-1.5 is better" in output
+    assert "speed 1.5 is better" in output
     assert "fast is better" in output
 
 

@@ -1,6 +1,7 @@
 """`run --watch` as a real process. The model adds up one digit from each of its files."""
 
 import json
+import re
 import signal
 import sqlite3
 import time
@@ -138,9 +139,10 @@ def test_it_deletes_all_parts_of_its_own_experiments_and_no_others(project, pref
         names = mlflow.execute("SELECT value FROM tags WHERE key = 'quorumlab.experiment'")
         assert {*names} == {*project.query("SELECT name FROM experiment")}
     flows = call_prefect(
-        f"{prefect_api}/flow_runs/filter", json={"flow_runs": {"name": {"any_": ["s"]}}}
+        f"{prefect_api}/flow_runs/filter", json={"flow_runs": {"name": {"like_": "s-"}}}
     )
-    assert len(flows.json()) == 5
+    own = [each for each in flows.json() if re.fullmatch("s-[0-9a-f]{8}", each["name"])]
+    assert len(own) == 5
     stored = {path.read_text() for path in Path("workspace/versions/files").iterdir()}
     assert stored & {*"12345"} == {*"1245"}
 
