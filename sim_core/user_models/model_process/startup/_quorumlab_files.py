@@ -208,7 +208,8 @@ class Watch:
                 self._note_access(name, os.O_RDONLY)
             elif event == "sqlite3.connect" and name != ":memory:":
                 self.note(MISS, links.lasting_path(name, self.top))
-        if not use.is_called_by_trusted_library(frame):
+        is_own = event != "sqlite3.connect" and use.is_called_by_quorumlab(frame)  # as the watcher
+        if not (is_own or use.is_called_by_trusted_library(frame)):
             self.note(use.UNSEEN, event)
 
     def _note_access(self, file: Any, flags: int) -> None:

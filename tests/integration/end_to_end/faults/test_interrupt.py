@@ -10,7 +10,7 @@ import psutil
 from tests.support.commands.program import Program, is_stopped
 from tests.support.faults.experiment import command, start_with
 
-STEPS = 600  # segments of more than fit into a socket: the worker is not done before the signal
+STEPS = 4_000  # any thread may get the signal, and the runs go on until the main thread next wakes
 OPTIONS = (
     *("orchestrator=none", "output.plots=false", "tracking=off", "output.tables=false"),
     f"simulation.steps={STEPS}",
