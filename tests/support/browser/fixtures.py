@@ -23,6 +23,7 @@ ONLY_LOOPBACK = [
 ]
 PATIENCE_MS = 120_000
 MAX_BYTES = 150_000
+WITHOUT_PATH = "[data-testid=stSidebar] [data-testid=stCaptionContainer] {display: none}"
 N_COLOURS = 128
 
 
@@ -68,7 +69,7 @@ def picture(page: Page) -> Callable[[str], None]:
             return
         page.mouse.move(0, 0)
         page.evaluate("() => document.fonts.ready.then(() => true)")
-        shot = BytesIO(page.screenshot(animations="disabled", caret="hide"))
+        shot = BytesIO(page.screenshot(animations="disabled", caret="hide", style=WITHOUT_PATH))
         small = BytesIO()
         Image.open(shot).convert("RGB").quantize(N_COLOURS).save(small, "PNG", optimize=True)
         assert small.tell() < MAX_BYTES, name

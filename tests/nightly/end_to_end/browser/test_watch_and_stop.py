@@ -89,7 +89,7 @@ def test_study_is_changed_watched_cancelled_and_continued(project, page, picture
     page.goto(f"{dashboard.address}/live?experiment=Longer-intervals")
     report = dashboard.report
     expect(report.get_by_text("Provisional answer")).to_be_visible()
-    expect(report.get_by_text(re.compile("stock falls with delivery_interval"))).to_be_visible()
+    expect(report.get_by_text("stock falls with delivery_interval").first).to_be_visible()
     figure = report.get_by_role("img", name="Stock (t) against")
     expect(figure).not_to_have_attribute("src", figure.get_attribute("src"))
     expect(page.get_by_text(re.compile("about .* left"))).to_be_visible()
@@ -106,7 +106,7 @@ def test_study_is_changed_watched_cancelled_and_continued(project, page, picture
     page.reload()
     open_answer(page)
     expect(page.get_by_role("heading", name="Provisional: How do")).to_be_in_viewport()
-    expect(page.get_by_text("stock falls with delivery_interval").last).to_be_in_viewport()
+    expect(page.get_by_role("listitem").filter(has_text="stock falls").first).to_be_in_viewport()
     expect(page.get_by_role("link", name="Report")).to_be_visible()
 
     slow.unlink()
@@ -115,7 +115,7 @@ def test_study_is_changed_watched_cancelled_and_continued(project, page, picture
     wait_for_state(services, flow_run, "COMPLETED")
     page.goto(f"{prefect}/v2/runs/flow-run/{flow_run}")
     open_answer(page)
-    expect(page.get_by_text(f"600 of 600 runs finished, {n_kept} reused")).to_be_visible()
+    expect(page.get_by_text(f"600 of 600 runs finished, {n_kept} reused").first).to_be_visible()
     expect(page.get_by_role("columnheader", name="reorder_threshold")).to_be_attached()
     expect(page.get_by_text("too few replicates")).to_have_count(0)
 
