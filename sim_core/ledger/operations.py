@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
+from quorumlab.sim_core.errors import Interrupted
+
 RELATIVE_ERROR = 0.01
 
 
@@ -54,15 +56,15 @@ class Operations:
 
     @contextmanager
     def timed(self, name: str) -> Iterator[None]:
-        """Time the block as one call. An exception counts as a failure."""
+        """Time the block as one call. An exception counts as a failure, but a stop does not."""
         began = time.perf_counter()
         failed = False
         with self._lock:
             self._series[name].in_flight += 1
         try:
             yield
-        except Exception:
-            failed = True
+        except Exception as error:
+            failed = not isinstance(error, Interrupted)
             raise
         finally:
             with self._lock:

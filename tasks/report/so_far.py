@@ -58,10 +58,6 @@ class SoFar:
             return StudyFigures({}, [])
         steps_of = partial(steps_in_parts, self._ledger)
         source = source_of(self.findings, self.results, self._ledger, config, steps_of)
-        # A run that is still to come is no missing value. But a point without any result is marked.
-        begun = {run.label for run in source.runs if run.state in ENDED}
-        runs = [run for run in source.runs if run.state in ENDED or run.label not in begun]
-        source = replace(source, runs=runs)
         project = project_of(config, self._ledger.workspace)
         drawn = dict(draw_descriptions(config, source, project, "so far", [".png"]))
         notes = [f"figures.{name}: {text}" for name in drawn for text in drawn[name].warnings]

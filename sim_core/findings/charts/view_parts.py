@@ -123,12 +123,12 @@ TEMPLATES: dict[str, Spec] = {
         ],
     },
     "map": {
-        "transform": [{"calculate": "$shade", "as": "shade"}, {"joinaggregate": _ENDS}],
+        "transform": [{"calculate": "$shade", "as": "shade"}, {"calculate": "$is_labelled", "as": "has_number"}, {"joinaggregate": _ENDS}],
         "layer": [
             layer({"type": "rect", "color": GRID}, IS_LOST, **_CELL, tooltip="$tooltip"),
             layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "shade", "type": "quantitative", "title": "$key_title", "scale": {"scheme": "viridis"}, "legend": "$key"}),
             layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
-            layer(CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, IS_LOST, **_CELL, tooltip="$tooltip"),
+            layer(CROSS | {"dx": {"expr": "datum.has_number ? 15 : 0"}}, IS_LOST, **_CELL, tooltip="$tooltip"),
         ],
     },
     "scatter": {

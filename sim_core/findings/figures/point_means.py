@@ -26,7 +26,7 @@ from quorumlab.sim_core.findings.figures.marks import UNBOUNDED, ZERO_CONTROL, S
 from quorumlab.sim_core.findings.figures.table import Entry
 from quorumlab.sim_core.findings.figures.values import evaluated, formula_of, values_of
 from quorumlab.sim_core.findings.figures.wording import values_axis
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.run_row import ENDED, State
 
 
 class CellMeans(NamedTuple):
@@ -43,7 +43,8 @@ def cell_means(subject: Subject, entry: Entry) -> CellMeans:
         return _of_theory(subject, entry)
     labels = subject.labels
     means = subject.source.means(entry.name)
-    runs = per_draw(subject.source.runs)
+    # A run that is still to come is no missing value.
+    runs = (run for run in per_draw(subject.source.runs) if run.state in ENDED)
     n_missing = Counter(run.label for run in runs if not _has_value(run, entry.name))
     fields = {"value": "mean", "low": "ci_low", "high": "ci_high", "runs": "n"}
     numbers = {name: _column(means, labels, field) for name, field in fields.items()}
