@@ -44,12 +44,11 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts.sections import Section
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.point_tables import (
-    NUMBERED,
     are_numbered,
     means_of,
     settings_in_words,
 )
-from quorumlab.sim_core.findings.point_words import PointWords
+from quorumlab.sim_core.findings.point_words import NUMBERED, PointWords
 from quorumlab.sim_core.findings.shapes_table import shapes_table
 from quorumlab.sim_core.findings.sweep_tables import effects_table, glance_at
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row

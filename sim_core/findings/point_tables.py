@@ -9,7 +9,7 @@ from dataclasses import replace
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.analysis.intervals import in_words, mean_cell, means_title, shown_metrics
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.findings.point_words import PointWords
+from quorumlab.sim_core.findings.point_words import NUMBERED, PointWords
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.findings.terms import (
     factor_term,
@@ -22,8 +22,6 @@ from quorumlab.sim_core.metrics.meanings import Meanings
 MAX_FACTORS = 4
 MAX_BESIDE_NAMES = 6
 """Named points that differ in more settings are told apart by their names alone."""
-NUMBERED = re.compile(r"\b[pt]\d+\b")
-"""The label of a point that a design or a search has made."""
 
 
 def are_numbered(labels: Sequence[str]) -> bool:

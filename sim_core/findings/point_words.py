@@ -8,7 +8,8 @@ the user has given and the swept values:
     in a table        the columns `part`, `delivery_interval` and `reorder_threshold`
 
 A name that all points share is left out. A label that does not spell out its point's values is the
-user's own name, such as `five-vote`, and stays as it is.
+user's own name, such as `five-vote`, and stays as it is. Only if `experiment.labels` has made it for a point
+of a grid, that point is named by its part and by the values that vary in the part.
 
 The analyses write their sentences with labels, and `PointWords.in_answer` rewords them at the end. So no
 analysis needs to know how a point is shown, and a new one gets the words without any work.
@@ -32,11 +33,14 @@ from quorumlab.sim_core.analysis.comparison.factors import (
     factors_of,
     points_of,
     varying_factors,
+    with_formulas,
 )
 from quorumlab.sim_core.analysis.records import RunRecord
 
 MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")
 """A word of a sentence. The value of an option is none, since the user may paste that command."""
+NUMBERED = re.compile(r"\b[pt]\d+\b")
+"""The label of a point that a design or a search has made."""
 NOT_IN_LABELS = re.compile(r"[^A-Za-z0-9_.-]+")
 
 
@@ -66,13 +70,37 @@ class PointWords:
     @cached_property
     def pieces(self) -> dict[str, Pieces]:
         """The pieces of each label."""
-        found = {label: _pieces_of(label, self._varying, k) for label, k in self.places.items()}
+        found = {label: self._pieces_at(place) for label, place in self.places.items()}
         if len({each.name for each in found.values()}) == 1:
             found = {label: each._replace(name="") for label, each in found.items() if each.values}
         uses = Counter(found.values())
         return {
             label: found[label] if uses[found.get(label, Pieces(""))] == 1 else Pieces(label)
             for label in self.places
+        }
+
+    def _pieces_at(self, place: int) -> Pieces:
+        point = self._points[place]
+        part = point.parts[0] if point.parts else ""
+        own = self._swept_in.get(part, [])
+        found = _pieces_of(point.label, self._varying, place, part, own)
+        if not found.values and own and not NUMBERED.search(point.label):
+            values = ((k, self._varying[k].text(self._varying[k].values[place])) for k in own)
+            found = Pieces(part, tuple(values))
+        is_shared = bool(found.values) and found.name == part
+        return found._replace(name="+".join(point.parts)) if is_shared else found
+
+    @cached_property
+    def _swept_in(self) -> dict[str, list[int]]:
+        """The places of the factors that vary within each part."""
+        members: dict[str, list[PointResult]] = {}
+        for point in self._points:
+            for part in point.parts:
+                members.setdefault(part, []).append(point)
+        places = {factor.name: place for place, factor in enumerate(self._varying)}
+        return {
+            part: [places[f.name] for f in factors_of(with_formulas(points)) if f.name in places]
+            for part, points in members.items()
         }
 
     @cached_property
@@ -84,7 +112,9 @@ class PointWords:
     @cached_property
     def factors(self) -> list[Factor]:
         """The factors that tell the points apart."""
-        return self.swept or factors_of(self._points)
+        if self.swept and not any(NUMBERED.search(each.name) for each in self.pieces.values()):
+            return self.swept
+        return [*self.swept, *(f for f in factors_of(self._points) if f not in self.swept)]
 
     def words(self, label: str) -> str:
         """Return the words for a point, such as `burnt, rain 2`."""
@@ -124,14 +154,29 @@ class PointWords:
         )
 
 
-def _pieces_of(label: str, factors: Sequence[Factor], point: int) -> Pieces:
-    """Take a label apart, or leave it whole if it says anything but the values of its point."""
+def _pieces_of(
+    label: str, factors: Sequence[Factor], point: int, part: str, swept: Sequence[int]
+) -> Pieces:
+    """Take a label apart, or leave it whole if it says anything but the values of its point.
+
+    Args:
+        label: The point's label.
+        factors: All factors that vary.
+        point: The place of the point among the values of a factor.
+        part: The name of the point's part, if it has one.
+        swept: The places of the factors that vary within that part.
+    """
+    after_part = len(part) + 1 if label.startswith(f"{part}_") else 0
     padded = f"_{label.replace('/', '_')}_"
     # By where a piece starts: the place of its factor, and where its value starts.
     found: dict[int, tuple[int, int]] = {}
     taken: set[int] = set()
-    # A longer key goes first, since `_rate-` also occurs in `_birth_rate-`.
-    for place, factor in sorted(enumerate(factors), key=lambda pair: -len(_key_of(pair[1]))):
+    # A longer key goes first, since `_rate-` also occurs in `_birth_rate-`. Of `birth.rate` and
+    # `death.rate`, the one that the part sweeps goes first.
+    for place in sorted(
+        range(len(factors)), key=lambda k: (-len(_key_of(factors[k])), k not in swept)
+    ):
+        factor = factors[place]
         value = factor.values[point]
         for match in re.finditer(f"_(?:then-)?{re.escape(_key_of(factor))}-", padded):
             if match.end() not in taken and _spells(padded[match.end() :], value):
@@ -142,7 +187,7 @@ def _pieces_of(label: str, factors: Sequence[Factor], point: int) -> Pieces:
         return Pieces(label)
     keyed = {place for place, _ in found.values()}
     for place, factor in enumerate(factors):  # the option of a config group stands alone
-        start = padded.find(f"_{factor.values[point]}_")
+        start = padded.find(f"_{factor.values[point]}_", after_part)
         if place not in keyed and isinstance(factor.values[point], str) and start >= 0:
             found.setdefault(start, (place, start + 1))
     values = []

@@ -20,6 +20,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.mlflow.client import search_runs
 from quorumlab.tasks.mlflow.creation import OWN_RUN
+from quorumlab.tasks.mlflow.list_names import SOURCE_TYPE
 from quorumlab.tasks.mlflow.names import OUTCOME, RESULT
 
 if TYPE_CHECKING:
@@ -135,7 +136,11 @@ def additions_to(
         ],
         files={path: size for path, size in files.items() if is_added("file", path, size)},
         children=search_runs(client, run.info.experiment_id, PARENT, run_id),
-        datasets=run.inputs.dataset_inputs if run.inputs else [],
+        datasets=[
+            each
+            for each in (run.inputs.dataset_inputs if run.inputs else [])
+            if each.dataset.source_type != SOURCE_TYPE
+        ],
         has_models=bool(run.outputs and run.outputs.model_outputs),
     )
 

@@ -1,57 +1,53 @@
 """Let MLflow's list tell points apart, although it shows only the beginning of their names.
 
-The points `delivery_interval-5_reorder_threshold-2` and `delivery_interval-10_reorder_threshold-2` would both
-appear as `delivery_inter`. So they are listed as `5, 2 (delivery_interval-5_reorder_threshold-2)` and so on.
-
-Users' scripts search for `run_name = LABEL`, which must keep working. MLflow stores a name twice: its pages show
-the column `runs.name`, and its searches and frames read the tag `mlflow.runName`. Its API always sets both, so this
-module changes the column itself. That is possible only in the workspace's own database.
+The points `delivery_interval-5_reorder_threshold-2` and `delivery_interval-10_reorder_threshold-2` both
+appear as `delivery_inter`. Users' scripts find runs by those names, so the names cannot change. The list's
+widest default column is *Dataset*, which shows the inputs of a run. So each such point gets its values as an
+input, such as `delivery_interval 5, reorder_threshold 2`.
 """
 
 from __future__ import annotations
 
-import sqlite3
 from collections.abc import Mapping, Sequence
-from contextlib import closing
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.mlflow.database import DATABASE
+
+if TYPE_CHECKING:
+    from mlflow import MlflowClient
 
 SHOWN = 14
 """About so many characters of a nested run's name fit into the list."""
-MAX_VALUES = 100
-WAIT_SECONDS = 30.0
+SHOWN_INPUT = 32
+"""About so many characters of an input's name fit."""
+MAX_NAME = 200
+MAX_POINTS = 300
+"""Each input costs a request, and nobody reads a longer list."""
+SOURCE_TYPE = "quorumlab.point"
+"""Tells these inputs from the data sets that users have logged."""
 
 
 def listed_names(runs: Sequence[RunRecord]) -> dict[str, str]:
-    """Return the names for the list by label. The result is empty if the labels themselves will do."""
+    """Return the names of the inputs by label. The result is empty if the labels themselves will do."""
     labels = {run.label for run in runs}
-    if len({label[:SHOWN] for label in labels}) == len(labels):
+    if len(labels) > MAX_POINTS or len({label[:SHOWN] for label in labels}) == len(labels):
         return {}
-    names = {}
-    for label, (name, values) in PointWords.of(runs).pieces.items():
-        if values:
-            start = ", ".join(filter(None, [*(text for _, text in values), name]))
-            names[label] = f"{shortened(start, MAX_VALUES)} ({label})"
-    return names
+    words = PointWords.of(runs)
+    names = {label: words.words(label) for label, pieces in words.pieces.items() if pieces.values}
+    if len({name[:SHOWN_INPUT] for name in names.values()}) < len(names):
+        for label, name in names.items():
+            values = ", ".join(text for _, text in words.pieces[label].values)
+            names[label] = f"{values}: {name}"
+    return {label: shortened(name, MAX_NAME) for label, name in names.items()}
 
 
-def show_names(workspace: Path, names: Mapping[str, str], run_ids: Mapping[str, str]) -> None:
-    """Give runs their `listed_names`, unless a user has renamed them. Both mappings are by label.
+def show_names(client: MlflowClient, names: Mapping[str, str], run_ids: Mapping[str, str]) -> None:
+    """Give runs their `listed_names`. Both mappings are by label. MLflow ignores a repetition."""
+    from mlflow.entities import Dataset, DatasetInput  # slow
 
-    Raises:
-        ServiceUnavailable: the database cannot be written.
-    """
-    rows = [(names[label], run_id, label) for label, run_id in run_ids.items() if label in names]
-    if not rows:
-        return
-    path = workspace / DATABASE
-    try:
-        with closing(sqlite3.connect(path, timeout=WAIT_SECONDS)) as database, database:
-            database.executemany("UPDATE runs SET name = ? WHERE run_uuid = ? AND name = ?", rows)
-    except sqlite3.Error as error:
-        raise ServiceUnavailable(f"{path} cannot be written: {error}") from error
+    for label, run_id in run_ids.items():
+        if label in names:
+            values = Dataset(names[label], digest="point", source_type=SOURCE_TYPE, source="{}")
+            client.log_inputs(run_id, [DatasetInput(values)])

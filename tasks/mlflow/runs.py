@@ -227,9 +227,8 @@ def publish_experiment(
         replaceable.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
         for old, successor in _successors(replaceable, contents, ids, earlier_labels):
             _retire(target, old, successor, settings)
-    point_ids = {point.name: ids[point.subject] for point in points}
-    if owner.is_local:
-        show_names(workspace, listed_names([point.records[0] for point in points]), point_ids)
+        point_ids = {point.name: ids[point.subject] for point in points}
+        show_names(client, listed_names([point.records[0] for point in points]), point_ids)
     return Published(point_ids, ids[whole.subject], problems)
 
 

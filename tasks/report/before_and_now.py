@@ -7,17 +7,19 @@ keeps its factors as the axis and the panels. Of any other study, the points wit
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.comparison import most_significant
+from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.records import NO_ORIGIN, RunRecord, meanings_of
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.of_changes import LEADING
 from quorumlab.sim_core.findings.point_words import PointWords
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.history.changes import Changes
 from quorumlab.tasks.report.figure_functions import Drawn
 from quorumlab.tasks.report.study_figures import draw_tables
@@ -26,6 +28,8 @@ MAX_POINTS = 8
 MAX_PANELS = 4
 WHEN = "compared_runs"
 WHERE = "compared_point"
+AXES = ("compared_axis", "compared_panel")
+"""They stand for the factors, whose own names may have a special meaning, as `kind` has."""
 
 
 def draw_changes(changes: Changes, project: Path) -> Drawn:
@@ -39,14 +43,20 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
     metric = moved[0].metric
     earlier = changes.earlier_runs(metric)
     words = PointWords.of(changes.after)
-    places = _places_in_grid(words)
+    factors = _factors_of_grid(words)
+    places = {
+        label: {axis: factor.values[k] for axis, factor in zip(AXES, factors, strict=False)}
+        for label, k in words.places.items()
+    }
     remark = ""
-    if places is None:
+    if not factors:
         chosen = {each.point for each in most_significant(moved, MAX_POINTS)}
         labels = [label for label in earlier if label in chosen or len(earlier) <= MAX_POINTS]
         places = {label: {WHERE: words.words(label)} for label in labels}
         if len(labels) < len(earlier):
             remark = f" These are the {len(labels)} of {len(earlier):,} points with the clearest changes."
+    if any(metric in metrics for metrics in changes.older.values()):
+        remark += " Where an older reference is held, before means that reference."
     meanings = meanings_of(changes.after)
 
     def placed(run: RunRecord, label: str, when: str) -> RunRecord:
@@ -54,35 +64,39 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
         fields: dict[str, Any] = {"point": {}, "drawn": None, "origin": NO_ORIGIN}
         return replace(run, label=f"{label} {when}", config=config, meanings=meanings, **fields)
 
-    runs = [placed(run, x, "before") for x in places for run in earlier.get(x, ())]
-    runs += [placed(run, run.label, "now") for run in changes.after if run.label in places]
+    runs = []
+    for label in places:
+        before = earlier.get(label, ())
+        now = [run for run in changes.after if run.label == label]
+        # A verdict from pairs ignores the runs without a partner, so the figure must ignore them too.
+        paired = _pairings(before) & _pairings(now) if moved[0].found.is_paired else set()
+        for when, own in (("before", before), ("now", now)):
+            runs += [placed(r, label, when) for r in own if not paired or r.pairing in paired]
     try:
-        figure = _figure_of(metric, list(places.values()))
+        figure = _figure_of(metric, factors, len(places))
         drawn = draw_tables(tables_of(figure, Source(runs)), project, "before and now", [".png"])
     except UserError as error:
         return Drawn(warnings=[f"The changes are not drawn: {error}"])
     return drawn._replace(caption=drawn.caption + remark)
 
 
-def _places_in_grid(words: PointWords) -> dict[str, dict[str, Any]] | None:
-    """Return the values of each point on the axis and of its panel, or None if these cannot show all points."""
+def _pairings(runs: Sequence[RunRecord]) -> set[object]:
+    return {run.pairing for run in runs if run.state == State.FINISHED}
+
+
+def _factors_of_grid(words: PointWords) -> list[Factor]:
+    """Return the factors of the axis and of the panels, or none if these cannot show all points."""
     factors = sorted(words.swept, key=lambda f: (len(f.levels), f.is_number), reverse=True)
     is_small = len(factors) == 1 or (len(factors) == 2 and len(factors[1].levels) <= MAX_PANELS)
     if not is_small or not factors[0].is_number or any(x.name for x in words.pieces.values()):
-        return None
-    return {label: {f.name: f.values[k] for f in factors} for label, k in words.places.items()}
+        return []
+    return factors
 
 
-def _figure_of(metric: str, places: Sequence[Mapping[str, Any]]) -> Figure:
-    axis, *panels = (f"parameters.{name}" for name in places[0])
-    fields: dict[str, Any] = {
-        "x": axis,
-        "color": WHEN,
-        "facet": panels,
-        "titles": {"color": "experiment"},
-    }
-    if len(places) == 1:
-        fields = {"x": WHEN, "titles": {"x": "experiment"}}
-    elif WHERE in places[0]:
-        fields["titles"] |= {"x": "point"}
+def _figure_of(metric: str, factors: Sequence[Factor], n_points: int) -> Figure:
+    names = {axis: f.short_name for axis, f in zip(AXES, factors, strict=False)} or {WHERE: "point"}
+    axis, *panels = names
+    fields = {"x": axis, "color": WHEN, "facet": panels, "titles": {**names, WHEN: "experiment"}}
+    if n_points == 1:
+        fields = {"x": WHEN, "titles": {WHEN: "experiment"}}
     return Figure.model_validate({"y": metric, **fields})

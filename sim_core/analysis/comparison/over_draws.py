@@ -13,6 +13,7 @@ the model's own randomness.
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
@@ -47,6 +48,7 @@ from quorumlab.sim_core.analysis.uncertainty.ranges import (
     two_sources,
 )
 from quorumlab.sim_core.metrics.meanings import Direction
+from quorumlab.sim_core.runs.run_row import ENDED
 
 FEWEST_FOR_A_VERDICT = 6
 """Fewer draws all agree too often by luck."""
@@ -138,12 +140,19 @@ class Draws:
                             Influence(column.metric, labels[0], baseline if pairs else None, shares)
                         )
         return Uncertainty(
-            n_draws=len(self._drawn),
+            n_draws=self._n_ended_draws(),
             seeds=max(1, len(self._draw_of) // len(self._drawn)),
             has_own_chance=not any(r.details.get("uses_no_randomness") for r in self._records),
             influences=tuple(influences),
             information=tuple(self._information(columns)),
         )
+
+    def _n_ended_draws(self) -> int:
+        """Return the number of draws. While runs are still to come, count those that all points have."""
+        if all(run.state in ENDED for run in self._records):
+            return len(self._drawn)
+        ended = {(r.label, r.seed, r.draw) for r in self._records if r.state in ENDED}
+        return min(Counter(label for label, *_ in ended).values(), default=1)
 
     def _information(self, columns: Sequence[Column]) -> Iterator[Information]:
         for column in columns:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import takewhile
 from typing import Any
 
+from quorumlab.sim_core.analysis.comparison.answer import Answer
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
@@ -30,6 +32,7 @@ from quorumlab.sim_core.methods.search.wording import (
 )
 from quorumlab.sim_core.metrics.names import COST
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.run_row import ENDED
 
 MAY_CHANGE = {"trials", "batch", "confirm", "choices"}
 """Keys of `optimise` that are not part of a generated name."""
@@ -94,10 +97,18 @@ class SearchMethod(Method):
         """Name the best trial, and say whether it beats the start on fresh replicates."""
         config = self.config
         records = so_far.records
-        found = optimisation_of(config, trials_so_far(self.config, so_far)[1], records)
+        n_each = config.experiment.replicates
+        waiting = {r.label for r in records if r.replicate < n_each and r.state not in ENDED}
+        planned = trials_so_far(config, so_far)[1]
+        trials = list(takewhile(lambda trial: trial.label not in waiting, planned))
         points = findings_of_points(
             so_far.labels, records, None, config.output.time, so_far.results.points
         )
+        if not trials:
+            return Findings(
+                Answer("The first trial is not complete yet", (), ()), tables=points.tables
+            )
+        found = optimisation_of(config, trials, records)
 
         def charts(steps_of: StepsOf) -> Iterator[Section]:
             from quorumlab.sim_core.methods.search.charts import optimisation  # slow

@@ -121,12 +121,12 @@ class Display:
                     due = {WHOLE: whole} | due
                 for index, values in due.items():
                     self._send(client, place, index, values)
+                if new:
+                    run_ids = {tally.points[k].first.label: self._runs[k].run_id for k in new}
+                    show_names(client, self._listed_names, run_ids)
         except ServiceUnavailable:
             self._place = None  # a response may have been lost, or a user deleted a run
             raise
-        if new and place.owner.is_local:
-            run_ids = {tally.points[index].first.label: self._runs[index].run_id for index in new}
-            show_names(self._workspace, self._listed_names, run_ids)
 
     @cached_property
     def _listed_names(self) -> dict[str, str]:

@@ -63,8 +63,9 @@ def test_sweep_from_a_form_to_its_results(services: Program, page: Page, picture
     expect(page.get_by_text("Completed", exact=True).first).to_be_visible()
     open_answer(page)
     expect(page.get_by_role("img", name="The answer as a chart")).to_be_visible()
-    row = page.get_by_role("row").filter(has=page.get_by_text("f1", exact=True))
-    expect(row.get_by_text(re.compile(r"^0\.\d{3} ± 0\.\d{3}$"))).to_have_count(2)
+    for share in ("0.1", "0.2"):
+        row = page.get_by_role("row").filter(has=page.get_by_text(share, exact=True))
+        expect(row.get_by_text(re.compile(r"^0\.\d{3} ± 0\.\d{3}$")).first).to_be_visible()
     expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
     runs = f"SELECT count(*) FROM experimentrun WHERE experiment = '{NAME}'"
     assert services.query(runs) == [(6,)]
@@ -88,5 +89,5 @@ def test_dashboard_shows_the_workspace(services: Program, page: Page) -> None:
     for title in TITLES:
         dashboard.open(title)
     page.goto(f"{dashboard.address}/?experiment=quickstart")  # the newest may be a scheduled one
-    expect(dashboard.tile("Runs finished")).to_contain_text("40")
+    expect(page.get_by_text("40 of 40 runs finished")).to_be_visible()
     assert dashboard.foreign == []

@@ -81,3 +81,41 @@ def test_words_switches_and_the_option_of_a_group():
         "topology ring, rule last_in, masks true",
         "topology star, rule a b, masks false",
     ]
+
+
+def in_parts(*points):
+    return PointWords([PointResult(label, values, {}, parts) for label, parts, values in points])
+
+
+def test_factors_with_the_same_last_name_are_told_apart_by_the_part():
+    words = in_parts(
+        ("births_rate-2", ("births",), {"birth.rate": 2, "death.rate": 1}),
+        ("births_rate-3", ("births",), {"birth.rate": 3, "death.rate": 1}),
+        ("deaths_rate-1", ("deaths",), {"birth.rate": 1, "death.rate": 1}),
+        ("deaths_rate-2", ("deaths",), {"birth.rate": 1, "death.rate": 2}),
+    )
+    assert words.words("deaths_rate-1") == "deaths, death.rate 1"
+
+
+def test_part_keeps_its_name_if_a_value_has_it_too_or_another_part_shares_the_point():
+    words = in_parts(
+        ("ok_a-1", ("ok", "more"), {"a": 1, "mood": "fine"}),
+        ("ok_a-2", ("ok",), {"a": 2, "mood": "fine"}),
+        ("bad_a-1", ("bad",), {"a": 1, "mood": "bad"}),
+        ("bad_a-2", ("bad",), {"a": 2, "mood": "bad"}),
+    )
+    assert [words.words(x) for x in ("ok_a-1", "bad_a-1")] == ["ok+more, a 1", "bad, a 1"]
+
+
+def test_label_from_a_pattern_is_named_by_the_values_of_its_part():
+    words = in_parts(
+        ("wet-0.50", ("wet",), {"rate": 0.5, "rain": 1}),
+        ("wet-0.60", ("wet",), {"rate": 0.6, "rain": 1}),
+        ("dry", ("dry",), {"rate": 0.5, "rain": 0}),
+    )
+    assert [words.words(x) for x in ("wet-0.50", "dry")] == ["wet, rate 0.5", "dry"]
+
+
+def test_numbered_points_of_a_sweep_show_the_factors_of_their_design():
+    points = {f"p{n}_a-{a}": {"a": a, "b": n / 4} for n in (1, 2, 3) for a in (1, 2)}
+    assert table_of(points)[:2] == [["part", "a", "b", "y"], ["p1", "1", "0.25", "7"]]
