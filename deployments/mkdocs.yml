@@ -153,6 +153,7 @@ nav:
   - The built-in model:
       - built-in/first-experiment.md
       - built-in/your-own-agent.md
+      - built-in/agents-and-engine.md
       - built-in/model.md
       - built-in/studies.md
       - built-in/laws.md

@@ -1,47 +1,36 @@
 # @package _global_
-# How many colluding nodes does each rule survive? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
   - override /adversary: colluder
 
 experiment:
+  question: How many colluding nodes does each voting rule survive?
   replicates: 30
+  labels: "{consensus}-{adversary.share}"
 
 simulation: {nodes: 50}
 
-comparison:
-  metrics: [f1, benign_blocked_share, detected_share, false_confirmations]
-
 points:
-  majority-0: [consensus=majority, adversary.share=0]
-  majority-0.1: [consensus=majority, adversary.share=0.1]
-  majority-0.2: [consensus=majority, adversary.share=0.2]
-  majority-0.3: [consensus=majority, adversary.share=0.3]
-  majority-0.35: [consensus=majority, adversary.share=0.35]
-  majority-0.4: [consensus=majority, adversary.share=0.4]
-  majority-0.45: [consensus=majority, adversary.share=0.45]
-  majority-0.5: [consensus=majority, adversary.share=0.5]
-  weighted-0: [consensus=weighted, adversary.share=0]
-  weighted-0.1: [consensus=weighted, adversary.share=0.1]
-  weighted-0.2: [consensus=weighted, adversary.share=0.2]
-  weighted-0.3: [consensus=weighted, adversary.share=0.3]
-  weighted-0.35: [consensus=weighted, adversary.share=0.35]
-  weighted-0.4: [consensus=weighted, adversary.share=0.4]
-  weighted-0.45: [consensus=weighted, adversary.share=0.45]
-  weighted-0.5: [consensus=weighted, adversary.share=0.5]
-  supermajority-0: [consensus=supermajority, adversary.share=0]
-  supermajority-0.1: [consensus=supermajority, adversary.share=0.1]
-  supermajority-0.2: [consensus=supermajority, adversary.share=0.2]
-  supermajority-0.3: [consensus=supermajority, adversary.share=0.3]
-  supermajority-0.35: [consensus=supermajority, adversary.share=0.35]
-  supermajority-0.4: [consensus=supermajority, adversary.share=0.4]
-  supermajority-0.45: [consensus=supermajority, adversary.share=0.45]
-  supermajority-0.5: [consensus=supermajority, adversary.share=0.5]
-  bft-0: [consensus=bft, adversary.share=0]
-  bft-0.1: [consensus=bft, adversary.share=0.1]
-  bft-0.2: [consensus=bft, adversary.share=0.2]
-  bft-0.3: [consensus=bft, adversary.share=0.3]
-  bft-0.35: [consensus=bft, adversary.share=0.35]
-  bft-0.4: [consensus=bft, adversary.share=0.4]
-  bft-0.45: [consensus=bft, adversary.share=0.45]
-  bft-0.5: [consensus=bft, adversary.share=0.5]
+  grid: ["consensus=majority,weighted,supermajority,bft", "adversary.share=0,0.1,0.2,0.3,0.35,0.4,0.45,0.5"]
+
+outcomes:
+  blocked_percent: 100 * benign_blocked_share
+  missed_percent: 100 * (1 - detected_share)
+
+titles:
+  adversary.share: Share of colluding nodes
+  consensus: Voting rule
+  consensus=majority: Majority
+  consensus=weighted: Majority, weighted by reputation
+  consensus=supermajority: Two thirds of the votes
+  consensus=bft: Two thirds of the nodes (BFT)
+  blocked_percent: Benign traffic blocked (%)
+  missed_percent: Threats never confirmed (%)
+
+figures:
+  breaking_point:
+    x: adversary.share
+    y: [blocked_percent, missed_percent]
+    color: consensus
+    facet: outcome
+    errorbar: ci

@@ -1,28 +1,36 @@
 # @package _global_
-# How large must a voting committee be? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
   - override /adversary: colluder
 
 experiment:
+  question: How large must a voting committee be?
   replicates: 50
+  labels: "{part}-{consensus.committee}"
 
 simulation: {nodes: 50}
 
-comparison:
-  metrics: [benign_blocked_share, detected_share, f1, messages_sent]
-
-# Committees are sampled at random. Either no nodes or 20 % of them collude.
+# Each signature gets its own committee, which is sampled at random.
 points:
-  honest-3: [consensus.committee=3, adversary.share=0]
-  honest-5: [consensus.committee=5, adversary.share=0]
-  honest-9: [consensus.committee=9, adversary.share=0]
-  honest-15: [consensus.committee=15, adversary.share=0]
-  honest-25: [consensus.committee=25, adversary.share=0]
-  honest-50: [consensus.committee=50, adversary.share=0]
-  colluders-3: [consensus.committee=3, adversary.share=0.2]
-  colluders-5: [consensus.committee=5, adversary.share=0.2]
-  colluders-9: [consensus.committee=9, adversary.share=0.2]
-  colluders-15: [consensus.committee=15, adversary.share=0.2]
-  colluders-25: [consensus.committee=25, adversary.share=0.2]
-  colluders-50: [consensus.committee=50, adversary.share=0.2]
+  honest: ["consensus.committee=3,5,9,15,25,50", adversary.share=0]
+  colluders: ["consensus.committee=3,5,9,15,25,50", adversary.share=0.2]
+
+outcomes:
+  blocked_percent: 100 * benign_blocked_share
+  messages_per_node: messages_sent / 50
+
+titles:
+  consensus.committee: Voters, of 50 nodes
+  blocked_percent: Benign traffic blocked (%)
+  messages_per_node: Messages sent per node
+  honest: All nodes honest
+  colluders: 20 % collude
+
+figures:
+  committee:
+    x: consensus.committee
+    y: [blocked_percent, messages_per_node]
+    color: part
+    facet: outcome
+    errorbar: ci
+    titles: {color: ""}

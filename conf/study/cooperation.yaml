@@ -1,54 +1,44 @@
 # @package _global_
-# When does cooperating beat isolation, and how near does it come to a centralised detector?
-# docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
 
 experiment:
+  question: When does sharing signatures detect more than working alone?
   replicates: 40
+  labels: "{dissemination}-{traffic.campaigns.0.intensity}"
 
 simulation: {nodes: 50}
 
 # Slow exfiltration from 20 % of the nodes, then a second wave on all nodes, which may have been warned.
+# The intensity is the distance of attack flows from benign ones, as a factor of the family's usual one.
 traffic:
   campaigns:
     - {family: exfiltration, start: 15, duration: 30, node_share: 0.2, flow_share: 0.3, intensity: 1.0}
-    - {family: exfiltration, start: 60, duration: 40, node_share: 1.0, flow_share: 0.3, intensity: 1.0}
+    - {family: exfiltration, start: 60, duration: 40, node_share: 1.0, flow_share: 0.3, intensity: "${traffic.campaigns.0.intensity}"}
 
 metrics: {from_step: 60} # measure only the second wave
 
-comparison:
-  baseline: none-1
-  metrics: [f1, recall, benign_blocked_share, immunity_share]
-
-# intensity: how far attack flows are from benign ones, as a factor of the family's usual distance
-
 points:
-  none-0.5: [dissemination=none, traffic.campaigns.0.intensity=0.5, traffic.campaigns.1.intensity=0.5]
-  none-0.75: [dissemination=none, traffic.campaigns.0.intensity=0.75, traffic.campaigns.1.intensity=0.75]
-  none-1: [dissemination=none, traffic.campaigns.0.intensity=1, traffic.campaigns.1.intensity=1]
-  none-1.25: [dissemination=none, traffic.campaigns.0.intensity=1.25, traffic.campaigns.1.intensity=1.25]
-  none-1.5: [dissemination=none, traffic.campaigns.0.intensity=1.5, traffic.campaigns.1.intensity=1.5]
-  none-2: [dissemination=none, traffic.campaigns.0.intensity=2, traffic.campaigns.1.intensity=2]
-  none-3: [dissemination=none, traffic.campaigns.0.intensity=3, traffic.campaigns.1.intensity=3]
-  ledger-0.5: [dissemination=ledger, traffic.campaigns.0.intensity=0.5, traffic.campaigns.1.intensity=0.5]
-  ledger-0.75: [dissemination=ledger, traffic.campaigns.0.intensity=0.75, traffic.campaigns.1.intensity=0.75]
-  ledger-1: [dissemination=ledger, traffic.campaigns.0.intensity=1, traffic.campaigns.1.intensity=1]
-  ledger-1.25: [dissemination=ledger, traffic.campaigns.0.intensity=1.25, traffic.campaigns.1.intensity=1.25]
-  ledger-1.5: [dissemination=ledger, traffic.campaigns.0.intensity=1.5, traffic.campaigns.1.intensity=1.5]
-  ledger-2: [dissemination=ledger, traffic.campaigns.0.intensity=2, traffic.campaigns.1.intensity=2]
-  ledger-3: [dissemination=ledger, traffic.campaigns.0.intensity=3, traffic.campaigns.1.intensity=3]
-  push_pull-0.5: [dissemination=push_pull, traffic.campaigns.0.intensity=0.5, traffic.campaigns.1.intensity=0.5]
-  push_pull-0.75: [dissemination=push_pull, traffic.campaigns.0.intensity=0.75, traffic.campaigns.1.intensity=0.75]
-  push_pull-1: [dissemination=push_pull, traffic.campaigns.0.intensity=1, traffic.campaigns.1.intensity=1]
-  push_pull-1.25: [dissemination=push_pull, traffic.campaigns.0.intensity=1.25, traffic.campaigns.1.intensity=1.25]
-  push_pull-1.5: [dissemination=push_pull, traffic.campaigns.0.intensity=1.5, traffic.campaigns.1.intensity=1.5]
-  push_pull-2: [dissemination=push_pull, traffic.campaigns.0.intensity=2, traffic.campaigns.1.intensity=2]
-  push_pull-3: [dissemination=push_pull, traffic.campaigns.0.intensity=3, traffic.campaigns.1.intensity=3]
-  centralised-0.5: [dissemination=centralised, traffic.campaigns.0.intensity=0.5, traffic.campaigns.1.intensity=0.5]
-  centralised-0.75: [dissemination=centralised, traffic.campaigns.0.intensity=0.75, traffic.campaigns.1.intensity=0.75]
-  centralised-1: [dissemination=centralised, traffic.campaigns.0.intensity=1, traffic.campaigns.1.intensity=1]
-  centralised-1.25: [dissemination=centralised, traffic.campaigns.0.intensity=1.25, traffic.campaigns.1.intensity=1.25]
-  centralised-1.5: [dissemination=centralised, traffic.campaigns.0.intensity=1.5, traffic.campaigns.1.intensity=1.5]
-  centralised-2: [dissemination=centralised, traffic.campaigns.0.intensity=2, traffic.campaigns.1.intensity=2]
-  centralised-3: [dissemination=centralised, traffic.campaigns.0.intensity=3, traffic.campaigns.1.intensity=3]
+  grid: ["dissemination=none,ledger,push_pull,centralised", "traffic.campaigns.0.intensity=0.5,0.75,1,1.25,1.5,2,3"]
+
+outcomes:
+  f1_percent: 100 * f1
+  blocked_percent: 100 * benign_blocked_share
+
+titles:
+  traffic.campaigns.0.intensity: Intensity of the attack
+  dissemination=none: Each node alone
+  dissemination=ledger: Shared ledger
+  dissemination=push_pull: Gossip
+  dissemination=centralised: One central detector
+  f1_percent: F1 score in the second wave (%)
+  blocked_percent: Benign traffic blocked (%)
+
+figures:
+  cooperation:
+    x: traffic.campaigns.0.intensity
+    y: [f1_percent, blocked_percent]
+    color: dissemination
+    facet: outcome
+    errorbar: ci
+    titles: {color: ""}

@@ -7,6 +7,7 @@ defaults:
   - override /dissemination: none
 
 experiment:
+  question: Which detector tells attacks from benign traffic best in NSL-KDD?
   replicates: 5
 
 # 48,000 flows per run give an AUROC accurate to 0.002. Tree ensembles add their own variance.
@@ -24,3 +25,15 @@ points:
   hbos: [detector=hbos, detector.learn=false]
   ewma: [detector=ewma, detector.learn=false]
   cusum: [detector=cusum, detector.learn=false]
+
+outcomes:
+  area_under_roc: auroc:higher
+  f1_score: f1:higher
+
+titles:
+  point: Detector
+  area_under_roc: Area under the ROC curve
+  f1_score: F1 score at the detector's threshold
+
+figures:
+  detectors: {x: point, y: [area_under_roc, f1_score], facet: outcome, kind: bar}

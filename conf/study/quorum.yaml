@@ -1,35 +1,37 @@
 # @package _global_
-# How does a quorum trade missed threats against false blocks? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
   - override /adversary: colluder
   - override /consensus: supermajority
 
 experiment:
+  question: How does a quorum trade missed threats against false blocks?
   replicates: 50
+  labels: "{part}-{consensus.share:.2f}"
 
 simulation: {nodes: 50}
 
-comparison:
-  baseline: colluders-0.51
-  metrics: [f1, recall, benign_blocked_share, detected_share, detection_delay_steps]
-
-# consensus.share is the share of votes cast needed to confirm. Either no nodes or 30 % of them collude.
-
+# consensus.share is the share of the votes cast that confirms a signature.
 points:
-  honest-0.51: [adversary.share=0, consensus.share=0.51]
-  honest-0.55: [adversary.share=0, consensus.share=0.55]
-  honest-0.60: [adversary.share=0, consensus.share=0.6]
-  honest-0.65: [adversary.share=0, consensus.share=0.65]
-  honest-0.70: [adversary.share=0, consensus.share=0.7]
-  honest-0.75: [adversary.share=0, consensus.share=0.75]
-  honest-0.80: [adversary.share=0, consensus.share=0.8]
-  honest-0.90: [adversary.share=0, consensus.share=0.9]
-  colluders-0.51: [adversary.share=0.3, consensus.share=0.51]
-  colluders-0.55: [adversary.share=0.3, consensus.share=0.55]
-  colluders-0.60: [adversary.share=0.3, consensus.share=0.6]
-  colluders-0.65: [adversary.share=0.3, consensus.share=0.65]
-  colluders-0.70: [adversary.share=0.3, consensus.share=0.7]
-  colluders-0.75: [adversary.share=0.3, consensus.share=0.75]
-  colluders-0.80: [adversary.share=0.3, consensus.share=0.8]
-  colluders-0.90: [adversary.share=0.3, consensus.share=0.9]
+  honest: [adversary.share=0, "consensus.share=0.51,0.55,0.6,0.65,0.7,0.75,0.8,0.9"]
+  colluders: [adversary.share=0.3, "consensus.share=0.51,0.55,0.6,0.65,0.7,0.75,0.8,0.9"]
+
+outcomes:
+  blocked_percent: 100 * benign_blocked_share
+  missed_percent: 100 * (1 - detected_share)
+
+titles:
+  consensus.share: Quorum (share of votes)
+  blocked_percent: Benign traffic blocked (%)
+  missed_percent: Threats never confirmed (%)
+  honest: All nodes honest
+  colluders: 30 % collude
+
+figures:
+  trade_off:
+    x: consensus.share
+    y: [blocked_percent, missed_percent]
+    color: part
+    facet: outcome
+    errorbar: ci
+    titles: {color: ""}

@@ -7,6 +7,7 @@ defaults:
   - override /dissemination: none
 
 experiment:
+  question: Which detector tells attacks from benign traffic best in the smtp data set?
   replicates: 5
 
 # 960,000 flows per run contain about 600 samples of the same 30 attacks: accurate to 0.01, or 0.02 for other attacks.
@@ -24,3 +25,15 @@ points:
   hbos: [detector=hbos, detector.learn=false]
   ewma: [detector=ewma, detector.learn=false]
   cusum: [detector=cusum, detector.learn=false]
+
+outcomes:
+  area_under_roc: auroc:higher
+  f1_score: f1:higher
+
+titles:
+  point: Detector
+  area_under_roc: Area under the ROC curve
+  f1_score: F1 score at the detector's threshold
+
+figures:
+  detectors: {x: point, y: [area_under_roc, f1_score], facet: outcome, kind: bar}

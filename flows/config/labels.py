@@ -3,11 +3,53 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.overrides import as_name
 from quorumlab.flows.config.sweeps import is_choice
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.slices import PART
+from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.intervention import APPLY_KEY
+
+FIELD = re.compile(r"\{([^{}:]*)(?::\.(\d)f)?\}")
+PATTERN_KEY = "experiment.labels"
+
+
+def label_from(pattern: str, part: str, overrides: Sequence[str]) -> str:
+    """Return the label that `experiment.labels` gives to a point of a part.
+
+    >>> label_from("{part}-{rate:.2f}-{rule}", "wet", ["parameters.rate=0.6", "rule=fifo"])
+    'wet-0.60-fifo'
+
+    Raises:
+        ConfigurationError: a field is no key of the part, or the result is no label.
+    """
+    pairs = (word.lstrip("+").partition("=") for word in overrides)
+    values = {PART: part} | {plain_name(key): value for key, _, value in pairs}
+
+    def filled(match: re.Match[str]) -> str:
+        name, digits = plain_name(match[1]), match[2]
+        expect_known("field", [name], list(values), PATTERN_KEY)
+        try:
+            text = f"{float(values[name]):.{digits}f}" if digits else values[name]
+        except ValueError as error:
+            raise ConfigurationError(
+                f"{name} is {values[name]}, which has no decimals. Write {{{name}}}",
+                key=PATTERN_KEY,
+            ) from error
+        return re.sub(r"[^A-Za-z0-9_.-]+", "-", text.strip("'\""))
+
+    label = FIELD.sub(filled, pattern)
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.-]*", label):
+        raise ConfigurationError(
+            f"{label!r} is no label. Begin with a letter or a digit, and use only those, the "
+            "characters _.- and fields such as {rate} or {rate:.2f}",
+            key=PATTERN_KEY,
+        )
+    return label
 
 
 def shortened_paths(overrides: set[str]) -> dict[str, str]:

@@ -26,7 +26,7 @@ from typing import Any, NamedTuple
 
 from quorumlab.flows.config.design_points import design_points
 from quorumlab.flows.config.given import Parts
-from quorumlab.flows.config.labels import label_of, shortened_paths
+from quorumlab.flows.config.labels import label_from, label_of, shortened_paths
 from quorumlab.flows.config.overrides import for_hydra
 from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.sweeps import expand, key_of
@@ -100,11 +100,13 @@ def scenarios_of(
     for sweep, sweep_parts in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
         varying = [word for word in sweep if word not in common]
         for variant in variants or [_Variant("", [], [])]:
-            words = (
-                label_of(short.get(word, word), change_section)
-                for word in (*variant.swept, *varying)
-            )
-            label = "_".join(filter(None, [variant.name, *words])) or "+".join(sweep_parts)
+            name = variant.name
+            spelled = [*variant.swept, *varying]
+            if variant.swept and config.experiment.labels:
+                name = label_from(config.experiment.labels, variant.name, variant.overrides)
+                spelled = varying
+            words = (label_of(short.get(word, word), change_section) for word in spelled)
+            label = "_".join(filter(None, [name, *words])) or "+".join(sweep_parts)
             if not label and not varying:
                 if len(sweeps) == 1:  # the configuration is the only point
                     continue

@@ -143,6 +143,8 @@ def _decided(studies: Mapping[str, Study]) -> Values:
         "experiment.title": "-".join(titles)[:MAX_TITLE] if len(titles) > 1 else sections[0].title,
         # The name in one study's file belongs to the experiment of that study alone.
         "experiment.name": sections[0].name if len(names) == 1 else None,
+        "experiment.question": None,
+        "experiment.labels": None,  # the points have their labels already
         "comparison.baseline": None,
         "design": _design(studies),
         FIGURES: _figures(studies),

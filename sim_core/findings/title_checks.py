@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.config.figures import STEP, Figure
-from quorumlab.sim_core.findings.words import ROLES
+from quorumlab.sim_core.findings.words import NAMED_STEP, ROLES
 from quorumlab.sim_core.metrics.arithmetic import FormulaError, parse_formula
 from quorumlab.sim_core.runs.point_values import plain_name, short_names
 from quorumlab.sim_core.runs.slices import PART, equal_levels, factor_names, full_name, levels_of
@@ -91,7 +91,7 @@ def _doubts(
     known |= {word for name in results or () for word in _words_of(name)}
     doubts = []
     for section, titles in sections.items():
-        for key in (key for key in titles if key not in known):
+        for key in (key for key in titles if key not in known and not NAMED_STEP.fullmatch(key)):
             given, equals, value = key.partition("=")
             name = full_name(given, settings)
             if not any(name in own for own in settings.values()):

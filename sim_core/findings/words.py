@@ -14,6 +14,7 @@ The words may hold formulas between dollar signs. Each output converts them last
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -27,6 +28,7 @@ from quorumlab.sim_core.runs.slices import PART, equal_levels
 
 ROLES = ("x", "y", "color")
 """In a figure's own `titles`, these keys stand for its axes and its legend."""
+NAMED_STEP = re.compile(rf"{STEP}=([0-9]{{1,12}})")
 NAMES = (PART, f"study.{PART}", "point")
 """The factors whose values are names that the study has given."""
 
@@ -110,6 +112,11 @@ class Words:
         """Return the words for the axis of the steps, whose unit `output.time` sets."""
         title = self._given([STEP, unit])
         return unit if title is None else title
+
+    def named_steps(self) -> dict[int, str]:
+        """Return the steps that have a title, as `step=15: Lockdown` gives one."""
+        found = ((NAMED_STEP.fullmatch(key), title) for key, title in self.meanings.titles.items())
+        return {int(match[1]): title for match, title in found if match}
 
     def title_of_result(self, name: str, *, with_unit: bool = True) -> str | None:
         """Return the study's own words for an outcome, a series or a formula, or None if it has none."""

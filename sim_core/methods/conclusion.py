@@ -31,6 +31,8 @@ def findings_of(method: Method, so_far: History) -> Findings:
         message = "{subjects} has not ended, so its answer may change"
         warnings.insert(0, Doubt(UNFINISHED, message, (name,), advice))
     found = replace(found, warnings=tuple(warnings), is_sample=method.traits.is_sample)
+    if question := method.config.experiment.question:
+        found = replace(found, answer=replace(found.answer, heading=question))
     return with_figures(found, so_far.results, so_far.ledger, method.config)
 
 

@@ -149,6 +149,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     views = findings.views().for_page() if findings.views and has_factors else None
     scripts = [vega_script(), _read_asset("embed.js"), _read_asset("explorer.js")] if views else []
     figures = sections.pop(FIGURES, [])
+    failures = failures_of(subject.records)
     is_explored = (
         lead is not None and lead.name.startswith(("over_", "map_")) and not findings.figure_files
     )
@@ -161,6 +162,8 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         subject=subject,
         report=report,
         is_sweep=is_sweep,
+        # The author's own figure answers a sweep's question faster than our sentences do.
+        is_figure_first=is_sweep and bool(findings.figure_files) and not failures,
         is_lead_explored=bool(views) and is_sweep and is_explored,
         views=views,
         scripts=[*scripts, _read_asset("sorting.js")],
@@ -169,7 +172,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         words=subject.words,
         is_provisional=any(doubt.code == UNFINISHED for doubt in findings.warnings),
         doubts=[doubt for doubt in findings.warnings if doubt.code != UNFINISHED],
-        failures=failures_of(subject.records),
+        failures=failures,
         marks=MARKS,
         max_findings=MAX_SENTENCES,
         tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)

@@ -265,6 +265,8 @@ class TimeCourses:
                 "their curves are missing" if subject.arrangement.layout.is_grid else "left out"
             )
             more[f"points without a result: {len(subject.failed):,} ({effect})"] = None
+        named = {} if self._clock else source.words.named_steps()
+        shown = [step for step in named if rows[STEP].min() <= step <= rows[STEP].max()]
         table = FigureTable(
             "areas" if is_stacked else "courses",
             rows,
@@ -276,6 +278,7 @@ class TimeCourses:
             number_axis(across, rows["place"].to_numpy(float), is_log="x" in subject.log),
             shows_intervals=has_intervals,
             clock=self._clock,
+            named_steps=tuple((source.time.at(step), named[step]) for step in shown),
         )
         return with_lines(table, subject, self._runs, courses) if self._has_runs else table
 

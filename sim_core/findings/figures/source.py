@@ -90,6 +90,8 @@ class Source:
 
     def is_last_value(self, metric: str) -> bool:
         """Return whether a metric is the last of several values, such as the last row of a table."""
+        if metric in self.meanings.declared and not self.meanings.is_described_by_user:
+            return False  # the model computes it over the run, although a series has its name
         if metric in self.series or any(metric in run.courses for run in self.finished):
             return True
         examples = self.finished[:1]

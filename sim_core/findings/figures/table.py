@@ -86,6 +86,8 @@ class FigureTable:
     """In a heat map, the value at which a line divides the cells, such as 0 between growth and decline."""
     title_of_entries: str = ""
     """The words above the legend of the entries."""
+    named_steps: tuple[tuple[float, str], ...] = ()
+    """In a time course, the place and the title of each step that has one."""
 
     @property
     def factors(self) -> list[int]:

@@ -146,6 +146,7 @@ def _draw_table(
             panel.draw(rows, None if runs is None else panels.rows_in(slot, table, runs))
             if table.kind == "scatter":
                 trend_lines(panel, rows)
+        _mark_named_steps(axes, table, size[1])
         panels.label(axes, slot, table, slots, size)
         _keep_fonts(axes)
         new = [artist for artist in axes.get_children() if artist not in before]
@@ -181,6 +182,24 @@ def _panel(axes: Axes, looks: Looks, inches: float) -> Panel:
         return Panel(axes, table, looks, scales.place_names(axes, "x", factor, inches), True)
     places = scales.place_numbers(axes, "x", factor, table.x_axis, inches)
     return Panel(axes, table, looks, places, has_names=False)
+
+
+def _mark_named_steps(axes: Axes, table: FigureTable, inches: float) -> None:
+    """Draw a vertical line at each step that has a title, with the title along its upper end."""
+    for place, title in table.named_steps:
+        axes.axvline(place, color="0.45", linewidth=0.6, linestyle=":")
+        axes.annotate(
+            lettered(title, characters_in(inches)),
+            (place, 1),
+            xycoords=("data", "axes fraction"),
+            xytext=(-1, 0),
+            textcoords="offset points",
+            rotation=90,
+            ha="right",
+            va="top",
+            color="0.3",
+            fontsize="small",
+        )
 
 
 def _set_limits(axes: Axes, table: FigureTable) -> None:

@@ -129,3 +129,11 @@ def test_doubled_peak_is_worse_also_if_the_outbreak_no_longer_ends(direction, en
             found = judge_night(workspace, ledger, "example", config)
     assert found.status == "worse"
     assert any("peak" in each and "100" in each and "50" in each for each in found.worse)
+
+
+def test_figure_of_a_night_has_the_runs_that_were_compared():
+    """With more replicates than before, the verdict uses only pairs."""
+    night("a", 100, replicates=4)
+    night("b", 120, replicates=9)
+    do("compare", "b", "--against", "a", "--html", "page.html")
+    assert "runs per point: 4." in Path("page.html").read_text("utf-8")

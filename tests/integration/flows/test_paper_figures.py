@@ -434,3 +434,30 @@ def test_data_collapse_has_a_line_for_each_size(tmp_path):
         figure = quorumlab.load("s").figure(x="ratio", y="y", color="b")
     lines = [line.get_xydata().tolist() for line in figure.axes[0].lines]
     assert lines == [[[1, 11], [2, 21], [3, 31]], [[1, 22], [2, 42], [4, 82]]]
+
+
+def test_study_has_its_own_question_labels_and_named_steps(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    model = """
+        class Pot:
+            def __init__(self, heat=1.0): self.heat, self.warmth = heat, 0
+            def step(self): self.warmth += self.heat
+            def metrics(self): return {"warmth": self.warmth}
+    """
+    study = """
+        model: pot.py:Pot
+        experiment: {name: pot, replicates: 1, question: Does it boil?, labels: "{part}-{heat:.1f}"}
+        simulation: {steps: 6}
+        output: {time: {unit: minute, per_step: 10}}
+        points: {gas: ["parameters.heat=1,2,3"]}
+        titles: {step=2: Lid on, step=9: Too late}
+    """
+    write({"pot.py": model, "conf/study/pot.yaml": study})
+    quick = "orchestrator=none tracking=off validation=off output.plots=false executor=inline"
+    done = call("run", "+study=pot", *quick.split())
+    assert "Does it boil?" in done.out
+    assert "its title is not used" not in done.out + done.err
+    results = quorumlab.load("pot")
+    assert list(results.means.index) == ["gas-1.0", "gas-2.0", "gas-3.0"]
+    (axes,) = results.figure(x="step", y="warmth", color="heat").axes
+    assert [(text.get_text(), text.xy[0]) for text in axes.texts] == [("Lid on", 30)]

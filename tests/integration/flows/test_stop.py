@@ -48,3 +48,21 @@ def test_advice_after_ctrl_c_gives_the_answer_so_far_and_continues(tmp_path):
     status = program.run("status", "pump").stdout
     assert status.count("ZeroDivisionError") == 1
     assert "6 runs failed at 2 points with valves 0: ZeroDivisionError" in status
+
+
+def test_trials_that_are_still_to_come_have_not_failed(tmp_path):
+    (project := tmp_path / "project").mkdir()
+    (project / "m.py").write_text(
+        "import time\ndef f(a=1.0, seed=0):\n    time.sleep(0 if a == 1 else 600)\n    return {'y': seed % 7}"
+    )
+    program = Program(project, {"COLUMNS": "300"})
+    search = "optimise.metric=y:lower", "optimise.factors={parameters.a: {low: 0, high: 4}}"
+    settings = "experiment.name=e", "experiment.replicates=1", *SWEEP[-6:]
+    running = program.start("optimise", "--model", "m.py:f", *search, *settings)
+    finished = "SELECT 1 FROM experimentrun WHERE steps_done > 0"
+    program.wait_for(running, lambda: bool(program.query(finished)))
+    running.send_signal(signal.SIGINT)
+    running.communicate(timeout=60)
+    said = program.run("compare", "e").stdout
+    assert "of 1 trial" in said
+    assert "failed" not in said

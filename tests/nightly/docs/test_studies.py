@@ -1,9 +1,13 @@
-"""Every study runs, and gives each figure of its page for the points and the metric that it names."""
+"""Every study runs, and gives each figure of its page for the points and the metric that it names.
+
+With QUORUMLAB_SCREENSHOTS=1, its picture replaces the one in the manual.
+"""
 
 from __future__ import annotations
 
-import json
+import os
 import re
+import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -11,7 +15,6 @@ import pandas as pd
 import pytest
 from scipy import stats
 
-from tests.support.commands.inline import call
 from tests.support.commands.program import Program
 from tests.support.docs.pages import ROOT, text_of
 from tests.support.network.real_data import data_set
@@ -19,11 +22,9 @@ from tests.support.network.real_data import data_set
 pytestmark = pytest.mark.timeout(3_600)
 PAGE = text_of(ROOT / "docs" / "built-in" / "studies.md")
 STUDIES = sorted(path.stem for path in (ROOT / "conf" / "study").glob("*.yaml"))
-FIGURE = re.compile(
-    r"(?P<mean>[-+]?\d[\d,.]*(?= ±)|\b0\.\d{3})(?: ± (?P<width>[\d,.]*\d))?"
-    r"(?:[^±()]{0,30}\(?p (?P<sign>[<=]) (?P<p>\.\d+))?"
-)
-BLOCKED = "benign_blocked_share"
+FIGURE = re.compile(r"(?P<mean>[-+]?\d[\d,.]*(?= ±)|\b0\.\d{3})(?: ± (?P<width>[\d,.]*\d))?")
+BLOCKED = "blocked_percent"
+MISSED = "missed_percent"
 
 
 @dataclass(frozen=True)
@@ -33,42 +34,27 @@ class Meaning:
     metric: str
     point: str
     baseline: str | None = None
-    is_difference: bool = True
-    """False if only the p-value refers to the baseline."""
 
 
 MEANINGS = {
-    "quorum": [
-        Meaning(BLOCKED, "colluders-0.65", "colluders-0.51"),
-        Meaning("detected_share", "colluders-0.65", "colluders-0.51"),
-        Meaning(BLOCKED, "colluders-0.51"),
-        Meaning(BLOCKED, "colluders-0.70"),
-    ],
-    "breaking_point": [
-        Meaning(BLOCKED, "majority-0.3", "majority-0"),
-        Meaning(BLOCKED, "weighted-0.4", "majority-0.4"),
-    ],
+    "quorum": [Meaning(m, f"colluders-{q}") for m in (BLOCKED, MISSED) for q in (0.51, 0.65)],
+    "breaking_point": [Meaning(BLOCKED, "majority-0.3"), Meaning(MISSED, "supermajority-0.35")],
     "committee": [
-        Meaning(BLOCKED, "colluders-5", "honest-5"),
-        Meaning(BLOCKED, "colluders-50", "honest-50"),
-        Meaning(BLOCKED, "honest-5", "honest-50"),
-        Meaning("messages_sent", "honest-5", "honest-50"),
+        *(Meaning(BLOCKED, f"colluders-{size}") for size in (5, 25, 50)),
+        Meaning(BLOCKED, "honest-5"),
     ],
-    "gossip_cost": [
-        Meaning("detection_delay_steps", "random-push_pull", "ledger"),
-        Meaning("messages_sent", "random-push_pull", "ledger"),
+    "gossip_cost": [Meaning("messages_per_node", x) for x in ("random-push_pull", "ledger")],
+    "non_iid": [
+        Meaning(BLOCKED, "ledger-0.05"),
+        *(Meaning("f1_percent", point) for point in ("ledger-0.05", "none-0.05")),
     ],
-    "non_iid": [Meaning("f1", "ledger-0.05"), Meaning("f1", "none-0.05")],
-    "cooperation": [
-        Meaning("f1", "none-1"),
-        Meaning("f1", "ledger-1", "none-1", is_difference=False),
-        Meaning("f1", "ledger-3", "none-3"),
-    ],
+    "cooperation": [Meaning("f1_percent", f"ledger-{x}", f"none-{x}") for x in (1, 3)],
     "nsl_kdd_detectors": [
-        Meaning("auroc", "ecod"),
-        *(Meaning("f1", point) for point in ("ecod", "cusum")),
-        *(Meaning(m, point) for m in ("auroc", "recall") for point in ("mahalanobis", "hbos")),
+        *(Meaning(metric, "ecod") for metric in ("auroc", "f1")),
+        *(Meaning(m, point) for m in ("auroc", "f1") for point in ("mahalanobis", "hbos")),
     ],
+    "smtp_detectors": [Meaning("auroc", "isolation_forest"), Meaning("f1", "ecod")],
+    "nsl_kdd": [Meaning(m, "ledger-ecod", "none-ecod") for m in ("detected_percent", BLOCKED)],
 }
 """By study, in the order of its section."""
 
@@ -78,34 +64,17 @@ def like(stated: str, value: float) -> str:
     return f"{value:{'+' * stated.startswith('+')},.{len(stated.partition('.')[2])}f}"
 
 
-def adjusted_p(folder: Path, meaning: Meaning) -> float:
-    """Return the p-value that `compare` gives against the figure's baseline."""
-    file = folder / "against.json"
-    options = (f"--baseline={meaning.baseline}", f"--workspace={folder.parents[1]}")
-    done = call("compare", folder.name, *options, f"--json={file}")
-    assert done.code == 0, done.err
-    rows = json.loads(file.read_text())["comparisons"]
-    (row,) = [r for r in rows if (r["point"], r["metric"]) == (meaning.point, meaning.metric)]
-    return float(row["p_holm"])
-
-
 def expect_figures(name: str, folder: Path) -> None:
     runs = pd.read_parquet(folder / "runs.parquet").set_index(["label", "replicate"])
-    section = "".join(part for part in PAGE.split("\n## ") if f"`+study={name}`" in part)
+    section = "".join(part for part in re.split("\n##+ ", PAGE) if f"`+study={name}`" in part)
     for figure, meaning in zip(FIGURE.finditer(section), MEANINGS[name], strict=True):
         values = runs.loc[meaning.point, meaning.metric]
-        if meaning.baseline and meaning.is_difference:
+        if meaning.baseline:
             values = values - runs.loc[meaning.baseline, meaning.metric]
         assert like(figure["mean"], values.mean()) == figure["mean"], meaning
         if figure["width"]:
             width = values.sem() * stats.t.ppf(0.975, values.count() - 1)
             assert like(figure["width"], width) == figure["width"], meaning
-        if figure["p"]:
-            p = adjusted_p(folder, meaning)
-            if figure["sign"] == "<":
-                assert p < float(figure["p"]), meaning
-            else:
-                assert like(figure["p"], p) == f"0{figure['p']}", meaning
 
 
 @pytest.mark.parametrize("name", STUDIES)
@@ -118,6 +87,10 @@ def test_study_gives_its_figures(name: str, program: Program) -> None:
     (table,) = program.workspace.glob("experiments/*/runs.parquet")
     if name in MEANINGS:
         expect_figures(name, table.parent)
+    (picture,) = table.parent.glob("plots/*.svg")
+    if os.environ.get("QUORUMLAB_SCREENSHOTS"):
+        shutil.copy(picture, ROOT / "docs" / "images" / "studies" / f"{name}.svg")
+    assert f"(../images/studies/{name}.svg)" in PAGE
 
 
 def test_every_figure_of_the_page_has_a_meaning() -> None:

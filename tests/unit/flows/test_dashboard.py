@@ -13,11 +13,11 @@ import pytest
 from starlette.requests import Request
 
 from quorumlab.dashboard import app
+from quorumlab.dashboard.network_replay import MAX_NODES, recorded_digests, replay_of
 from quorumlab.dashboard.pacing import Pacer
 from quorumlab.dashboard.page_advice import experiment_advice, operations, read_summary
 from quorumlab.dashboard.page_compare import compare, labels_of
 from quorumlab.dashboard.page_ledger import history, proposals, votes
-from quorumlab.dashboard.page_network import MAX_NODES, recorded_digests, replay_of
 from quorumlab.dashboard.queries import (
     experiments,
     open_ledger,
@@ -190,8 +190,8 @@ def test_network_that_is_too_large_is_refused(
     ledger: Ledger, make_spec: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     large = make_spec(simulation={"nodes": MAX_NODES + 1})
-    monkeypatch.setattr("quorumlab.dashboard.page_network.spec_of", lambda *_: large)
-    with pytest.raises(UserError, match=str(MAX_NODES)):
+    monkeypatch.setattr("quorumlab.dashboard.network_replay.spec_of", lambda *_: large)
+    with pytest.raises(UserError, match=f"{MAX_NODES:,}"):
         replay_of(ledger, large.run_key, NAME)
 
 

@@ -1,5 +1,7 @@
 """Ranges, chances, shares and bands, against the formulas of linear models with normal inputs."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from scipy import stats
@@ -183,3 +185,11 @@ def test_interval_of_a_ratio_covers_it_and_is_open_without_a_clear_gain():
     assert 0.9 <= np.mean([low <= 20_000 <= high for low, high in ends]) < 1
     unclear = _priced(np.array([0.3, -0.2, 0.1, -0.1]), np.full(4, 2000.0))
     assert "there may be no gain" in answer_of(unclear).texts[0]
+
+
+def test_draws_that_are_still_to_come_do_not_count():
+    runs = [
+        run if run.draw < 7 else replace(run, state="planned", metrics={}) for run in linear(100)
+    ]
+    report = compare(runs, ["old", "new"], Question(metrics=("x",), over_draws=True))
+    assert "are over 7 draws" in " ".join(answer_of(report).notes)
