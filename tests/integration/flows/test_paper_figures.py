@@ -446,7 +446,7 @@ def test_study_has_its_own_question_labels_and_named_steps(tmp_path, monkeypatch
     """
     study = """
         model: pot.py:Pot
-        experiment: {name: pot, replicates: 1, question: Does it boil?, labels: "{part}-{heat:.1f}"}
+        experiment: {name: pot, replicates: 1, question: "Does it boil?", labels: "{part}-{heat:.1f}"}
         simulation: {steps: 6}
         output: {time: {unit: minute, per_step: 10}}
         points: {gas: ["parameters.heat=1,2,3"]}

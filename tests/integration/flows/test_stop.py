@@ -64,5 +64,5 @@ def test_trials_that_are_still_to_come_have_not_failed(tmp_path):
     running.send_signal(signal.SIGINT)
     running.communicate(timeout=60)
     said = program.run("compare", "e").stdout
-    assert "of 1 trial" in said
+    assert "Nothing better than the start was found in 1 trial" in said
     assert "failed" not in said
