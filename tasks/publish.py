@@ -16,6 +16,7 @@ from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
+from quorumlab.tasks.history.night_in_mlflow import publish_night
 from quorumlab.tasks.history.night_verdict import verdict_of
 from quorumlab.tasks.mlflow.client import patiently
 from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES
@@ -23,7 +24,6 @@ from quorumlab.tasks.mlflow.descriptions import describe_experiment
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.runs import Published, Written, job_of, publish_experiment
-from quorumlab.tasks.mlflow.verdicts import publish_night
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs, steps_source

@@ -31,12 +31,13 @@ from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.escaping import yaml_text
+from quorumlab.tasks.history.night_pages import PAGE as PAGE
+from quorumlab.tasks.history.night_pages import verdict_in
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.figure_functions import FUNCTIONS, project_of
 from quorumlab.tasks.report.json_files import reading_json, write_json
-from quorumlab.tasks.report.night_pages import PAGE as PAGE
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
@@ -229,6 +230,7 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     subject = report_data(
         session.experiment(), config, session.workspace.folder, outcome.results, outcome.conclusion
     )
+    subject = replace(subject, verdict=verdict_in(session.folder))
     (origin,) = subject.origins
     made_by = origin.in_a_line
     pictures: Gallery = {}

@@ -17,10 +17,10 @@ points:
 
 outcomes:
   blocked_percent: 100 * benign_blocked_share
-  messages_per_node: messages_sent / 50
+  messages_per_node: messages_sent / simulation.nodes
 
 titles:
-  consensus.committee: Voters, of 50 nodes
+  consensus.committee: Voters
   blocked_percent: Benign traffic blocked (%)
   messages_per_node: Messages sent per node
   honest: All nodes honest

@@ -15,7 +15,7 @@ points:
 
 outcomes:
   immune_percent: 100 * immunity_share
-  messages_per_node: messages_sent / 50
+  messages_per_node: messages_sent / simulation.nodes
 
 titles:
   topology: Graph

@@ -23,7 +23,7 @@ titles:
   five-vote: Five nodes vote
   step: Step
   100 * benign_blocked_share: Benign traffic blocked (%)
-  # The campaigns of conf/traffic/synthetic.yaml begin at these steps.
+  # The campaigns of conf/traffic/synthetic.yaml begin at these steps. Change both together.
   step=15: Port scan begins
   step=35: DDoS begins
   step=55: Exfiltration begins

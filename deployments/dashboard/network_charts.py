@@ -77,7 +77,9 @@ def _attacks(attacks: Sequence[Target], n_steps: int, scale: alt.Scale) -> Any:
         x=alt.X("start:Q", scale=scale, axis=None),
         y=alt.Y("attack:N", sort=None, axis=alt.Axis(labels=False, title="Attack", **GUTTER)),
     )
-    bars = base.mark_bar(color=RED, opacity=0.25).encode(x2="end:Q", tooltip=list(table.columns))
+    bars = base.mark_bar(color=RED, opacity=0.25).encode(
+        x2="end:Q", tooltip=["attack:N", "start:Q", "end:Q"]
+    )
     names = base.mark_text(align="left", dx=4, color=RED).encode(text="attack:N")
     return alt.layer(bars, names, height=40 + 18 * len(table))
 
@@ -98,11 +100,11 @@ def _votes(votes: pd.DataFrame, title: str, most: float, scale: alt.Scale, *, is
     coloured = base.encode(
         color=alt.Color("outcome:N", scale=colours, legend=legend if is_last else None),
         tooltip=[
-            alt.Tooltip("proposal", title="signature"),
-            alt.Tooltip("step", title="proposed in step"),
-            "proposer",
-            alt.Tooltip("count", title="for, against"),
-            "outcome",
+            alt.Tooltip("proposal:Q", title="signature"),
+            alt.Tooltip("step:Q", title="proposed in step"),
+            "proposer:Q",
+            alt.Tooltip("count:N", title="for, against"),
+            "outcome:N",
         ],
     )
     layers = [coloured.mark_rule().encode(x2="step:Q"), coloured.mark_circle(size=50, opacity=0.9)]
@@ -142,7 +144,9 @@ def draw_nodes(found: Snapshot, vote: Vote | None) -> alt.LayerChart | alt.Facet
             tooltip=["node", "behaviour", "vote", "attack_flows", "alerts", "reputation", "blocks"],
         )
     )
-    dots = base.mark_circle(size=size / 9, color="black", opacity=1, tooltip=None)
+    dots = base.mark_circle(
+        size=size / 9 if size > 100 else size / 14, color="black", opacity=1, tooltip=None
+    )
     layers.append(dots.transform_filter(alt.datum.alerts > 0))
     if len(nodes) <= MAX_NAMED_NODES:
         layers.append(base.mark_text(dy=-23, color=GREY).encode(text="node:N"))

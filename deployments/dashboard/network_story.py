@@ -20,6 +20,10 @@ PENDING = "pending"
 COLLUDER = (
     "These liars propose benign traffic, accept each other's signatures, and reject all others."
 )
+ALONE = {
+    "none": "An isolated node decides alone, and only that node blocks what it confirms.",
+    "centralised": "One central detector decides, and all nodes block what it confirms.",
+}
 LIARS = {
     "silent": "These liars never propose or vote.",
     "random_voter": "These liars vote at random.",
@@ -61,26 +65,35 @@ def heading_of(signature: Any) -> str:
     return f"{start}, {signature.outcome} {count_of(signature)} in step {int(signature.decided)}"
 
 
-def story(signature: Any, at_end: Snapshot, config: NetworkConfig) -> Iterator[str]:
+def story(
+    signature: Any, at_start: Snapshot, at_end: Snapshot, config: NetworkConfig
+) -> Iterator[str]:
     """Yield the paragraphs on a signature: its proposal, its voters, their votes, and the result.
 
     Args:
         signature: Its row.
+        at_start: The step of its proposal.
         at_end: The step of its decision, or the last step if it is undecided.
         config: The settings in that step.
     """
     nodes = at_end.nodes
     liars = set(nodes["node"][nodes["is_liar"]])
     ballots = at_end.votes[signature.proposal].ballots
-    who = "a liar" if signature.proposer in liars else "which is honest"
+    is_by_liar = bool(at_start.nodes["is_liar"][signature.proposer])
+    who = "a liar" if is_by_liar else "which is honest"
     truth = "an attack, so it is true" if signature.is_true else "benign traffic, so it is false"
-    if not signature.is_true and signature.proposer not in liars:
+    if not signature.is_true and not is_by_liar:
         truth += ". The node's detector had raised false alarms"
     yield (
         f"**Proposed** in step {signature.step} by node {signature.proposer}, {who}. "
         f"The signature describes {truth}."
     )
-    yield f"**Voters.** {_on_voters(len(ballots), len(liars & set(ballots)), nodes, config)}"
+    if config.dissemination.kind in ALONE:
+        yield f"**Result.** It is {signature.outcome}, without a vote. {ALONE[config.dissemination.kind]}"
+        return
+    yield f"**Voters.** {_on_voters(list(ballots), at_start.nodes)}"
+    if any(at_start.nodes["is_liar"][node] != (node in liars) for node in ballots):
+        yield "Some voters began or ceased to lie during the vote. Below, they count as they were at its end."
     of_liars = Counter(ballot for node, ballot in ballots.items() if node in liars)
     of_honest = Counter(ballot for node, ballot in ballots.items() if node not in liars)
     if of_liars:
@@ -90,9 +103,9 @@ def story(signature: Any, at_end: Snapshot, config: NetworkConfig) -> Iterator[s
     yield f"**Result.** {_on_result(signature, config)}"
 
 
-def _on_voters(n_voters: int, n_liars: int, nodes: pd.DataFrame, config: NetworkConfig) -> str:
-    if config.dissemination.kind in ("none", "centralised"):
-        return "The proposer decides alone."
+def _on_voters(voters: list[int], nodes: pd.DataFrame) -> str:
+    n_voters = len(voters)
+    n_liars = int(nodes["is_liar"][voters].sum())
     n_nodes = int((nodes["behaviour"] != "not joined").sum())
     if n_voters >= n_nodes:
         return f"All {n_nodes:,} nodes may vote. Liars among them: {n_liars:,}."

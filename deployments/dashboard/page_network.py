@@ -28,7 +28,7 @@ INTRODUCTION = (
 )
 TIMELINE = (
     "Each dot is the end of a vote, and its line begins where the signature was proposed. Confirmed "
-    "signatures have their number, and their votes for and against. Any ledger.detail has these rows."
+    "signatures have their number, and their votes for and against. The timeline works with every value of the setting ledger.detail."
 )
 LEGEND = "Triangles lie, red rings mark nodes under attack, and black dots mark alerts."
 REPLAYED = (
@@ -66,9 +66,10 @@ def show() -> None:
         last = int(run["steps"]) - 1
         end = last if chosen is None or chosen.outcome == words.PENDING else int(chosen.decided)
         if replay is not None and chosen is not None:
+            at_start = replay.after(int(chosen.step))
             at_end = replay.after(end)
             if _is_recorded(at_end, name, run["run"], end):
-                for paragraph in words.story(chosen, at_end, replay.config.at_step(end)):
+                for paragraph in words.story(chosen, at_start, at_end, replay.config.at_step(end)):
                     st.markdown(paragraph)
     with left:
         attacks = replay.attacks if replay else ()

@@ -15,8 +15,8 @@ from quorumlab.dashboard.queries import open_ledger
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.tasks.history.night_pages import PAGE, verdict_in
 from quorumlab.tasks.history.night_verdict import FILE
-from quorumlab.tasks.report.night_pages import PAGE
 from quorumlab.tasks.report.so_far import SoFar
 
 MAX_RUNS = 100_000
@@ -59,4 +59,4 @@ def show_page(page: str, title: str) -> None:
 
 def _page_of(name: str) -> str:
     with open_ledger(workspace().folder) as ledger:
-        return SoFar(ledger, name).page()
+        return SoFar(ledger, name).page(verdict_in(workspace().experiment(name)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.overrides import as_name
@@ -18,6 +18,21 @@ FIELD = re.compile(r"\{([^{}:]*)(?::\.(\d)f)?\}")
 PATTERN_KEY = "experiment.labels"
 
 
+def parts_for(pattern: str | None, parts: Mapping[str, Sequence[str]]) -> set[str]:
+    """Return the parts that set all fields of a pattern. The others keep the usual labels.
+
+    If no part does, a field is probably misspelt. All parts are then returned, so that `label_from` says so.
+    """
+    wanted = {plain_name(match[1]) for match in FIELD.finditer(pattern or "")}
+    fitting = {part for part, own in parts.items() if wanted <= _fields_of(part, own).keys()}
+    return fitting or set(parts)
+
+
+def _fields_of(part: str, overrides: Sequence[str]) -> dict[str, str]:
+    pairs = (word.lstrip("+").partition("=") for word in overrides)
+    return {PART: part} | {plain_name(key): value for key, _, value in pairs}
+
+
 def label_from(pattern: str, part: str, overrides: Sequence[str]) -> str:
     """Return the label that `experiment.labels` gives to a point of a part.
 
@@ -27,8 +42,7 @@ def label_from(pattern: str, part: str, overrides: Sequence[str]) -> str:
     Raises:
         ConfigurationError: a field is no key of the part, or the result is no label.
     """
-    pairs = (word.lstrip("+").partition("=") for word in overrides)
-    values = {PART: part} | {plain_name(key): value for key, _, value in pairs}
+    values = _fields_of(part, overrides)
 
     def filled(match: re.Match[str]) -> str:
         name, digits = plain_name(match[1]), match[2]

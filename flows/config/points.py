@@ -26,7 +26,7 @@ from typing import Any, NamedTuple
 
 from quorumlab.flows.config.design_points import design_points
 from quorumlab.flows.config.given import Parts
-from quorumlab.flows.config.labels import label_from, label_of, shortened_paths
+from quorumlab.flows.config.labels import label_from, label_of, parts_for, shortened_paths
 from quorumlab.flows.config.overrides import for_hydra
 from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.sweeps import expand, key_of
@@ -55,6 +55,8 @@ class Scenario(NamedTuple):
     overrides: list[str]
     design: DesignConfig
     has_own_design: bool
+    own_label: str = ""
+    """The label that the point would have without the command's sweep."""
 
 
 class StudyPoints(NamedTuple):
@@ -94,19 +96,25 @@ def scenarios_of(
     short = shortened_paths(swept.union(*(variant.swept for variant in variants)))
     base = config.model_dump(mode="json")
     change_section = PointNames.of(load_model(config.model)).change_section
+    pattern = config.experiment.labels
+    patterned = parts_for(pattern, {v.name: v.overrides for v in variants if v.swept})
+
+    def label_with(name: str, overrides: Sequence[str]) -> str:
+        words = (label_of(short.get(word, word), change_section) for word in overrides)
+        return "_".join(filter(None, [name, *words]))
+
+    def own_label(variant: _Variant) -> str:
+        if pattern and variant.name in patterned:
+            return label_from(pattern, variant.name, variant.overrides)
+        return label_with(variant.name, variant.swept)
+
     candidates: list[
         tuple[str, dict[str, Any], tuple[str, ...], _Variant, list[str], DesignConfig]
     ] = []
     for sweep, sweep_parts in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
         varying = [word for word in sweep if word not in common]
         for variant in variants or [_Variant("", [], [])]:
-            name = variant.name
-            spelled = [*variant.swept, *varying]
-            if variant.swept and config.experiment.labels:
-                name = label_from(config.experiment.labels, variant.name, variant.overrides)
-                spelled = varying
-            words = (label_of(short.get(word, word), change_section) for word in spelled)
-            label = "_".join(filter(None, [name, *words])) or "+".join(sweep_parts)
+            label = label_with(own_label(variant), varying) or "+".join(sweep_parts)
             if not label and not varying:
                 if len(sweeps) == 1:  # the configuration is the only point
                     continue
@@ -128,7 +136,9 @@ def scenarios_of(
     for n, (label, settings, parts, variant, overrides, design) in enumerate(candidates, 1):
         final_label = f"{label[: MAX_LABEL - 10]}-{n}" if label in unusable_labels else label
         point = Point(label=final_label, settings=settings, parts=parts)
-        scenarios.append(Scenario(point, variant.name, overrides, design, variant.has_design))
+        scenarios.append(
+            Scenario(point, variant.name, overrides, design, variant.has_design, own_label(variant))
+        )
     return scenarios
 
 
@@ -184,6 +194,7 @@ def points_of(
         return StudyPoints(design_points(config, config, common, similar) if has_design else [], {})
     points: list[Point] = []
     aliases: dict[str, str] = {}
+    labels = {scenario.point.label for scenario in scenarios}
     for scenario in scenarios:
         first = len(points)
         if scenario.design.kind == "none":
@@ -194,6 +205,8 @@ def points_of(
             n_alike = 1 if scenario.has_own_design else len(scenarios)
             planner_of(config).check_run_limit(max(len(points), n_alike * (len(points) - first)))
         aliases.setdefault(scenario.name, points[first].label)
+        if scenario.own_label not in labels:
+            aliases.setdefault(scenario.own_label, points[first].label)
     if config.design.kind != "none":
         _expect_distinct(points)
     return StudyPoints(points, aliases)

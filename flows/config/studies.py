@@ -10,6 +10,7 @@ An experiment has its other settings only once, so they are merged:
 - The baseline is that of the first study that names one.
 - A figure shows the points of its own study, unless all studies have that figure. A function
   would get the whole experiment, so it is left out unless all studies have it.
+- If the studies have different titles for a name, each title holds only in its own study's figures.
 - The settings in `MUST_AGREE` would change the results of the other studies, so they must be equal.
 - So must `simulation.steps`, unless it follows from a parameter, which is then a factor of the experiment.
 - Any other setting, such as an outcome, is taken from the study that sets it.
@@ -17,6 +18,7 @@ An experiment has its other settings only once, so they are merged:
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -43,6 +45,7 @@ MUST_AGREE = (
     "comparison.where",
     "validation.expectations",
 )
+TITLES = "titles"
 LENGTH = "simulation.steps"
 MAX_TITLE = 50
 """It leaves room for the hash in a generated name."""
@@ -148,6 +151,12 @@ def _decided(studies: Mapping[str, Study]) -> Values:
         "comparison.baseline": None,
         "design": _design(studies),
         FIGURES: _figures(studies),
+        TITLES: {
+            key: title
+            for name, study in studies.items()
+            for key, title in _titles_of(name, study).items()
+            if key not in _disputed_titles(studies)
+        },
     }
 
 
@@ -164,6 +173,20 @@ def _design(studies: Mapping[str, Study]) -> Values:
     if any(dump.get("seed_per_point") for dump in dumps.values()):
         _agreed("design", dumps)
     return first if all(other == first for other in others) else NoDesign().model_dump(mode="json")
+
+
+def _titles_of(name: str, study: Study) -> dict[str, str]:
+    """Return a study's titles, with the names that its parts and points have in the whole experiment."""
+    own = {each for point in study.expanded.points for each in (point.label, *point.parts)}
+    return {
+        _within(name, key) if key in own else key: title
+        for key, title in study.config.named_titles.items()
+    }
+
+
+def _disputed_titles(studies: Mapping[str, Study]) -> set[str]:
+    pairs = {pair for name, study in studies.items() for pair in _titles_of(name, study).items()}
+    return {key for key, n in Counter(key for key, _ in pairs).items() if n > 1}
 
 
 def _figures(studies: Mapping[str, Study]) -> Values:
@@ -187,6 +210,9 @@ def _figures(studies: Mapping[str, Study]) -> Values:
                 figures[title] = values
                 continue
             where = figure.where | {PART: [_within(name, part) for part in parts or [""]]}
+            own = _titles_of(name, study)
+            disputed = {key: own[key] for key in own if key in _disputed_titles(studies)}
+            values[TITLES] = disputed | dict(figure.titles)
             figures[title if is_unique else _within(name, title)] = values | {"where": where}
     return figures
 

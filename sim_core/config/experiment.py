@@ -127,11 +127,11 @@ class ExperimentSection(Frozen):
     keep_old: bool = False
     """Set this to reuse the name of an experiment that has other files or settings. quorumlab then
     keeps the old experiment under a name with its date, and compares the new experiment with it."""
-    question: Added[Annotated[str, Field(min_length=1, max_length=300)] | None] = None
+    question: Added[Annotated[str, Field(pattern=r"\S", max_length=300)] | None] = None
     """The study's question in your own words. It becomes the heading of the answer."""
     labels: Added[Annotated[str, Field(min_length=1, max_length=300)] | None] = None
     """A pattern for the labels of the points that a part sweeps, such as `"{part}-{rate:.2f}"`. With
-    null, a label has the part's name and each swept key with its value."""
+    null, or in a part that lacks a field, a label has the part's name and each swept key with its value."""
 
     @property
     def first_replicates(self) -> int:

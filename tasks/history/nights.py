@@ -42,7 +42,10 @@ from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.history.before_and_now import draw_changes
 from quorumlab.tasks.history.changes import Changes, changes_since
+from quorumlab.tasks.history.night_in_mlflow import publish_night as publish_night
+from quorumlab.tasks.history.night_pages import lead_report
 from quorumlab.tasks.history.night_verdict import (
     FIGURE,
     FILE,
@@ -53,10 +56,7 @@ from quorumlab.tasks.history.night_verdict import (
 from quorumlab.tasks.history.night_verdict import SPEED_FOLDER as SPEED_FOLDER
 from quorumlab.tasks.history.night_verdict import Night as Night
 from quorumlab.tasks.history.night_verdict import Status as Status
-from quorumlab.tasks.mlflow.verdicts import publish_night as publish_night
-from quorumlab.tasks.report.before_and_now import draw_changes
 from quorumlab.tasks.report.figure_functions import project_of
-from quorumlab.tasks.report.night_pages import lead_report
 
 
 def dated_names(title: str) -> Iterator[str]:

@@ -35,11 +35,10 @@ from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.tasks.report.methods import Methods, methods_of
-from quorumlab.tasks.report.night_pages import verdict_in
 from quorumlab.tasks.report.origin import Origin, origin_of
 from quorumlab.tasks.report.templates import FOLDER, template
 
@@ -68,7 +67,7 @@ class ReportData:
     plot_command: str = ""
     """The beginning of a command that draws a chart of these runs."""
     verdict: str = ""
-    """For a scheduled experiment, the HTML that leads its page (`night_pages.py`)."""
+    """For a scheduled experiment, the HTML that leads its page (`history/night_pages.py`)."""
     notes: Sequence[str] = ()
     """What this page leaves out."""
 
@@ -110,9 +109,8 @@ def report_data(
     origin = origin_of(experiment, config, workspace, counts)
     methods = methods_of(found, records, config, origin)
     command = shell.join(["quorumlab", "plot", experiment.name])
-    verdict = verdict_in(Workspace(workspace).experiment(experiment.name))
     return ReportData(
-        experiment.name, [origin], results.labels, records, found, methods, (), command, verdict
+        experiment.name, [origin], results.labels, records, found, methods, (), command
     )
 
 

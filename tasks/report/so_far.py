@@ -68,8 +68,12 @@ class SoFar:
             )
         return StudyFigures({name: drawn[name] for name in config.named_figures}, notes)
 
-    def page(self) -> str:
-        """Return the report as HTML. Without figures of the study, it has the main charts."""
+    def page(self, verdict: str = "") -> str:
+        """Return the report as HTML. Without figures of the study, it has the main charts.
+
+        Args:
+            verdict: For a scheduled experiment, the HTML that leads the page.
+        """
         figures = self.figures()
         pictures: Gallery = {FIGURES: figures.pictures} if figures.pictures else {}
         if not pictures and self._has_results:
@@ -77,7 +81,7 @@ class SoFar:
 
             charts = self.findings.charts(partial(steps_in_parts, self._ledger))
             pictures = render(charts if self._has_ended else main_charts(charts))
-        return report_page(replace(self.subject, notes=figures.warnings), pictures)
+        return report_page(replace(self.subject, notes=figures.warnings, verdict=verdict), pictures)
 
     @property
     def _has_results(self) -> bool:

@@ -27,8 +27,8 @@ from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.tasks.history.before_and_now import draw_changes
 from quorumlab.tasks.history.changes import changes_since, has_design
-from quorumlab.tasks.report.before_and_now import draw_changes
 from quorumlab.tasks.report.figure_functions import project_of
 from quorumlab.tasks.report.origin import origin_of
 from quorumlab.tasks.report.page import ReportData, write_report

@@ -45,3 +45,21 @@ def test_quickstart_marks_the_steps_at_which_the_attacks_begin():
 def test_wrong_pattern_of_labels_says_what_to_write(pattern, message):
     with pytest.raises(ConfigurationError, match=message):
         label_from(pattern, "wet", ["parameters.rate=0.6", "rule=fifo"])
+
+
+def test_released_label_stays_a_baseline_beside_a_sweep_and_a_further_part():
+    more = "comparison.baseline=colluders-0.51", '+points.extra=["adversary.share=0.1,0.2"]'
+    config, points = compose_experiment(
+        ["+study=quorum", *more, "simulation.nodes=20,30"], multirun=True
+    )
+    assert config.comparison.baseline == "colluders-0.51_nodes-20"
+    assert points[-1].label == "extra_share-0.2_nodes-30"
+
+
+def test_joined_studies_keep_their_different_titles_in_their_own_figures():
+    config, _ = compose_experiment(["+study=quorum,committee"], multirun=True)
+    assert config.named_titles["quorum_colluders"] == "30 % collude"
+    assert config.named_titles["committee_colluders"] == "20 % collude"
+    config, _ = compose_experiment(["+study=gossip_cost,non_iid"], multirun=True)
+    titles = [figure.titles["dissemination=ledger"] for figure in config.named_figures.values()]
+    assert titles == ["shared ledger", "Shared signatures"]

@@ -54,7 +54,9 @@ def test_each_signature_has_the_stored_votes_and_a_story(told):
         ballots = found.votes[row.proposal].ballots
         cast = {node: ballot for node, ballot in ballots.items() if ballot != "no vote"}
         assert cast == {node: words[ballot] for node, ballot in stored}
-        assert f"by node {row.proposer}," in next(story(row, found, replay.config))
+        assert f"by node {row.proposer}," in next(
+            story(row, replay.after(row.step), found, replay.config)
+        )
 
 
 def test_page_opens_on_a_false_signature_and_says_how_it_passed(told, show):
@@ -71,3 +73,17 @@ def test_page_opens_on_a_false_signature_and_says_how_it_passed(told, show):
     assert "3 of the 20 nodes may vote" in text
     assert "against 9 in the network (45%)" in text
     assert not page.error
+
+
+def test_story_has_the_nodes_as_they_were_when_the_signature_was_proposed(tmp_path):
+    late = "simulation.nodes=20 simulation.steps=25 adversary=sybil adversary.share=0.2 adversary.join_step=17"
+    workspace = tmp_path / "workspace"
+    run_inline(workspace, *RUN.split()[:2], *late.split(), "dissemination=push_pull")
+    with open_ledger(workspace) as ledger:
+        (run,) = run_table(ledger, "told").to_dict("records")
+        replay = replay_of(ledger, run["run"], "told")
+        row = next(proposals(ledger, run["id"], 0, 99).query("step < 17 <= decided").itertuples())
+    steps = replay.after(row.step), replay.after(int(row.decided))
+    assert "**Voters.** All 16 nodes may vote. Liars among them: 0." in story(
+        row, *steps, replay.config
+    )
