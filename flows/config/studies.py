@@ -209,6 +209,11 @@ def _figures(studies: Mapping[str, Study]) -> Values:
             if parts is None and all(other == figure for other in others):
                 figures[title] = values
                 continue
+            if parts is None and PART in (figure.x, *figure.color, *figure.facet):
+                # With the whole study as its only part, the figure would average the study's own parts.
+                parts = list(
+                    dict.fromkeys(p for point in study.expanded.points for p in point.parts)
+                )
             where = figure.where | {PART: [_within(name, part) for part in parts or [""]]}
             own = _titles_of(name, study)
             disputed = {key: own[key] for key in own if key in _disputed_titles(studies)}

@@ -60,6 +60,7 @@ def test_joined_studies_keep_their_different_titles_in_their_own_figures():
     config, _ = compose_experiment(["+study=quorum,committee"], multirun=True)
     assert config.named_titles["quorum_colluders"] == "30 % collude"
     assert config.named_titles["committee_colluders"] == "20 % collude"
+    assert config.named_figures["trade_off"].where["part"] == ["quorum_honest", "quorum_colluders"]
     config, _ = compose_experiment(["+study=gossip_cost,non_iid"], multirun=True)
     titles = [figure.titles["dissemination=ledger"] for figure in config.named_figures.values()]
     assert titles == ["shared ledger", "Shared signatures"]
