@@ -2,7 +2,7 @@
 
 A report of the runs so far may take a tenth of a second, or a minute. No fixed interval suits both. So
 each answer is kept until the machine has worked so much longer that the answer's cost is only `SHARE` of that
-work. On 2 processors, a report that took 0.4 s is made again after 10 s at the earliest.
+work. On 2 processors, a report that took 0.4 s is made again after 13 s at the earliest.
 
 All visitors share the answers. Nothing is computed unless a page asks.
 """
@@ -17,7 +17,7 @@ from typing import Any
 
 from quorumlab.sim_core.system.machine.operating_system import allowed_processors
 
-SHARE = 0.02
+SHARE = 0.015
 """The share of the machine's processors for reports. The counts of the progress bar need far less."""
 FIRST_PAUSE_SECONDS = 10.0
 """The first answer of a process includes imports, which say nothing about the next one."""

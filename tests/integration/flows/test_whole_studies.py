@@ -136,7 +136,7 @@ def test_slice_is_the_same_in_load_compare_and_a_study():
     assert len(sliced.runs) == len(sliced.to_frame()) == 6
     heading, first, *_ = sliced.answer.splitlines()
     assert heading.endswith("where loss is 0.5 and tries is 1 or 2")
-    assert first.startswith("lossy_tries-2_loss-0.5 is better in used")
+    assert first.startswith("tries 2 is better in used")
     assert first in call("compare", "both", "--where", "loss=0.50", columns=400).out
     ran(*MODEL, "+study=both", "comparison.where.loss=0.5", name="sliced")
     own = quorumlab.load("sliced")
