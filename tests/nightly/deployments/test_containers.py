@@ -162,4 +162,4 @@ def test_schedule_fires(compose):
 def test_dashboard_reads_the_ledger(page):
     dashboard = Dashboard(page, DASHBOARD)
     page.goto(f"{DASHBOARD}/?experiment=shares")
-    expect(dashboard.tile("Runs finished").get_by_test_id("stMetricValue")).to_have_text("8")
+    expect(dashboard.page.get_by_text("8 of 8 runs finished")).to_be_visible()

@@ -59,11 +59,6 @@ class Dashboard:
         )
         self.wait_until_idle()
 
-    def tile(self, title: str) -> Locator:
-        """Return the tile with a title."""
-        label = self.page.get_by_test_id("stMetricLabel").get_by_text(title, exact=True)
-        return self.page.get_by_test_id("stMetric").filter(has=label)
-
     @property
     def report(self) -> FrameLocator:
         """The report within the page."""
@@ -72,20 +67,3 @@ class Dashboard:
     def slider(self, label: str) -> Locator:
         """Return the slider whose name begins with a label."""
         return self.page.get_by_role("slider", name=re.compile(f"^{re.escape(label)}"))
-
-    def choose(self, label: str, option: str) -> None:
-        """Choose an option with the keyboard."""
-        field = self.page.get_by_role("combobox", name=re.compile(f"(^|\\b){re.escape(label)}"))
-        field.focus()
-        field.fill(option)
-        expect(self.page.get_by_role("option").first).to_be_visible()
-        field.press("Enter")
-        self.wait_until_idle()
-
-    def refresh_every_second(self) -> None:
-        """Let the page read the ledger each second."""
-        slider = self.slider("Refresh interval")
-        slider.press("Home")
-        slider.press("ArrowRight")
-        expect(slider).to_have_value("1")
-        self.wait_until_idle()

@@ -147,7 +147,7 @@ def test_report_of_a_running_experiment_takes_a_fiftieth_of_the_machine() -> Non
     while now[0] < 3_600:  # a page asks every five seconds, and there are always new runs
         pacer.get("e", now[0], report, may_wait=True)
         now[0] += 5
-    assert 0.01 < used[0] / (2 * now[0]) <= 0.0205
+    assert 0.01 < used[0] / (2 * now[0]) <= 0.0155
     final = pacer.get("e", "ended", report, may_wait=False)
     assert final.answer == now[0]
     now[0] += 1_000

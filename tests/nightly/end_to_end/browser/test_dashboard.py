@@ -100,8 +100,7 @@ def test_live_page_follows_an_experiment(
 def test_figures_stay_while_the_ledger_is_away(
     dashboard: Dashboard, program: Program, picture: Picture
 ) -> None:
-    dashboard.open("Live")
-    dashboard.choose("Experiment", NAME)
+    dashboard.page.goto(f"{dashboard.address}/live?experiment={NAME}")
     expect(dashboard.page.get_by_text("finished", exact=True)).to_be_visible()
     dashboard.wait_until_idle()
     ledger = program.workspace / "ledger.db"
