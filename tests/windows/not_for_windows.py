@@ -3,6 +3,9 @@
 import pytest
 
 FILES = {
+    "architecture/test_dependencies.py": "the packages of Linux",
+    "docs/test_commands.py": "the tools of the manual",
+    "docs/test_reference.py": "the tools of the manual",
     "flows/cli/commands/test_job.py": "SLURM",
     "flows/services/test_worker_folder.py": "modes of files",
     "flows/test_situations.py": "fcntl",
@@ -16,12 +19,16 @@ FILES = {
 }
 TESTS = {
     "test_content_is_on_disk_before_the_file_gets_its_name": "/proc",
+    "test_each_further_run_takes_little_memory_and_the_same_work": "Linux, where its limit was measured",
     "test_flow_uses_the_server_that_is_up_whatever_was_imported_and_the_clock_says": "/proc",
     "test_limits_of_a_job_are_found_in_its_own_control_group": "control groups",
+    "test_of_larger_files_rows_are_taken_evenly": "line ends of one byte",
     "test_only_auto_has_a_minimum_size_by_default": "Ray",
     "test_paths_lead_into_the_copy_on_another_host": "a cluster",
+    "test_paths_without_a_regular_file_are_refused": "named pipes",
     "test_ray_is_started_from_a_number_of_nodes_on": "Ray",
     "test_reader_sees_the_old_content_or_the_new_one": "modes of files",
+    "test_without_a_token_nothing_is_asked": "Ray",
     "test_writing_creates_the_folder_and_closes_all_files": "a count of descriptors",
 }
 

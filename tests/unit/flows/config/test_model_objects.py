@@ -196,7 +196,7 @@ def test_class_that_autoreload_has_updated_is_accepted(tmp_path):
     write("herd.py", MODEL.replace("(self): return 1", "(self): return 10"))
     superreload(herd)
     assert agent().factor() == 10
-    assert model_text(agent) == f"{tmp_path}/herd.py:Agent"
+    assert model_text(agent) == f"{tmp_path / 'herd.py'}:Agent"
 
 
 def test_what_runs_cannot_import_is_refused():
@@ -224,7 +224,7 @@ def test_module_must_not_start_its_own_experiment():
 def test_helper_that_runs_would_take_from_elsewhere_is_refused(tmp_path, monkeypatch):
     write("other/aid.py", HELPER)
     monkeypatch.syspath_prepend(tmp_path / "other")
-    with pytest.raises(ConfigurationError, match=r"other/aid\.py, but runs would import"):
+    with pytest.raises(ConfigurationError, match=r"other.aid\.py, but runs would import"):
         model_text(imported().f)
     Path("other/aid.py").replace("aid.py")
     del sys.modules["aid"], sys.modules["herd"]

@@ -217,7 +217,7 @@ def test_added_and_edited_files_outlast_retention_rewriting_and_deletion(folder:
     said = clean(folder, "small", "--yes")
     assert f"kept in {place}, as you added or edited them: {', '.join(sorted(mine))}" in said
     left = filter(Path.is_file, place.rglob("*"))
-    assert {str(path.relative_to(place)): path.read_bytes() for path in left} == mine
+    assert {path.relative_to(place).as_posix(): path.read_bytes() for path in left} == mine
 
 
 def test_free_space_of_the_database_is_given_back_while_nobody_works(folder: Path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import shutil
 from functools import partial
 from pathlib import Path
@@ -68,7 +69,7 @@ def test_figures_are_those_of_scipy_and_statsmodels(table: pd.DataFrame, is_pair
 def test_another_baseline_is_suggested_only_if_two_columns_differ() -> None:
     argv = ("compare", "results.csv", "--point", "detector,window")
     assert "--baseline=" not in call(*argv).out
-    assert "--baseline=zscore,5" in call(*argv, "--baseline=zscore,9").out
+    assert re.search("--baseline='?zscore,5", call(*argv, "--baseline=zscore,9").out)
 
 
 @pytest.mark.parametrize(("sep", "decimal"), [(",", "."), (";", "."), (";", ",")])
@@ -129,13 +130,13 @@ def test_mlflow_that_cannot_be_read_says_so(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("argv", "reason"),
     [
-        (["results.csv"], "(?s)differ in window.*--point detector,window"),
+        (["results.csv"], "(?s)differ in window.*--point '?detector,window"),
         (["steps.csv"], "several rows per run"),
         (["numbers.csv"], "--point is missing.* p, seed, m"),
         (["results.csv", "--point", "detectr"], "did you mean detector"),
         (
             ["results.csv", "--point", "detector", "--seed", "seed"],
-            "(?s)differ in window.*--point detector,window",
+            "(?s)differ in window.*--point '?detector,window",
         ),
         (["results.csv", "--point", "window", "--metric", "detector"], "only numbers: .*zscore"),
         (["gap.csv", "--point", "p", "--seed", "s"], "column 's' has no value in row 2"),
@@ -188,6 +189,6 @@ def test_advice_for_a_sorted_column_per_strategy_pairs_the_cells_of_a_row(tmp_pa
     for advised, expected in zip(
         re.findall(r"quorumlab (compare .*)", refusal), tests, strict=True
     ):
-        assert call(*advised.split(), "--json", "out.json").code == 0
+        assert call(*shlex.split(advised), "--json", "out.json").code == 0
         (found,) = json.loads(Path("out.json").read_text())["comparisons"]
         assert (found["ci_low"], found["ci_high"]) == pytest.approx(expected.confidence_interval())

@@ -195,7 +195,7 @@ def test_npz_of_other_arrays_is_refused(tmp_path: Path, arrays: dict[str, Any]):
     ("settings", "reason"),
     [
         ({}, r"set traffic\.path"),
-        ({"path": "nowhere/flows.csv"}, r"nowhere/flows\.csv.*traffic\.path"),
+        ({"path": "nowhere/flows.csv"}, r"nowhere.flows\.csv.*traffic\.path"),
         ({"path": "flows.csv", "warmup_path": "no.csv"}, r"no\.csv.*traffic\.warmup_path"),
     ],
 )
