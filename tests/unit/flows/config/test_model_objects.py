@@ -228,7 +228,7 @@ def test_helper_that_runs_would_take_from_elsewhere_is_refused(tmp_path, monkeyp
         model_text(imported().f)
     Path("other/aid.py").replace("aid.py")
     del sys.modules["aid"], sys.modules["herd"]
-    assert model_text(imported().f) == f"{tmp_path}/herd.py:f"
+    assert model_text(imported().f) == f"{tmp_path / 'herd.py'}:f"
 
 
 def test_broken_file_is_refused():
