@@ -20,6 +20,8 @@ experiment:
   replicates: 5
   seeds: null # [3, 17, 42]: your own model gets exactly these seeds, one per replicate
   keep_old: false # true: if the name is taken, keep that experiment under a dated name and compare
+  question: null # the study's question in your own words, as the heading of its answer
+  labels: null # a pattern for the labels of the points that a part sweeps, such as "{part}-{rate}"
   until: null # stopping rule that adds replicates as needed, see docs/guides/compare.md
 
 # Points to compare, as LABEL: [overrides]. If empty, the base configuration is the only point.

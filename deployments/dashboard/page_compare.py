@@ -13,6 +13,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.run_queries import count_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.tasks.history.night_pages import verdict_in
 from quorumlab.tasks.report.so_far import SoFar
 
 MAX_RUNS = 20_000
@@ -72,7 +74,7 @@ def own_report(ledger: Ledger, name: str) -> str:
         UserError: there are too many runs.
     """
     _expect_few_runs(ledger, (name,))
-    return SoFar(ledger, name).page()
+    return SoFar(ledger, name).page(verdict_in(Workspace(ledger.workspace).experiment(name)))
 
 
 def compare(ledger: Ledger, names: tuple[str, ...], baseline: str | None, metric: str = "") -> str:

@@ -194,7 +194,7 @@ def points_of(
         return StudyPoints(design_points(config, config, common, similar) if has_design else [], {})
     points: list[Point] = []
     aliases: dict[str, str] = {}
-    labels = {scenario.point.label for scenario in scenarios}
+    taken = {name for scenario in scenarios for name in (scenario.name, scenario.point.label)}
     for scenario in scenarios:
         first = len(points)
         if scenario.design.kind == "none":
@@ -205,7 +205,7 @@ def points_of(
             n_alike = 1 if scenario.has_own_design else len(scenarios)
             planner_of(config).check_run_limit(max(len(points), n_alike * (len(points) - first)))
         aliases.setdefault(scenario.name, points[first].label)
-        if scenario.own_label not in labels:
+        if scenario.own_label not in taken:
             aliases.setdefault(scenario.own_label, points[first].label)
     if config.design.kind != "none":
         _expect_distinct(points)

@@ -175,13 +175,19 @@ def _design(studies: Mapping[str, Study]) -> Values:
     return first if all(other == first for other in others) else NoDesign().model_dump(mode="json")
 
 
-def _titles_of(name: str, study: Study) -> dict[str, str]:
-    """Return a study's titles, with the names that its parts and points have in the whole experiment."""
-    own = {each for point in study.expanded.points for each in (point.label, *point.parts)}
-    return {
-        _within(name, key) if key in own else key: title
-        for key, title in study.config.named_titles.items()
-    }
+def _titles_of(name: str, study: Study, titles: Mapping[str, str] | None = None) -> dict[str, str]:
+    """Return titles of a study, by default its general ones, for the names in the whole experiment."""
+    points = study.expanded.points
+    own = {each for point in points for each in (point.label, *point.parts)}
+    settings = {key.rpartition(".")[2] for point in points for key in point.settings}
+    found = {}
+    for key, title in (study.config.named_titles if titles is None else titles).items():
+        plain = key.removeprefix(f"{PART}=")
+        if plain in own:
+            found[_within(name, plain)] = title
+        if plain not in own or key in settings:  # a part may be named after its factor
+            found[key] = title
+    return found
 
 
 def _disputed_titles(studies: Mapping[str, Study]) -> set[str]:
@@ -206,18 +212,21 @@ def _figures(studies: Mapping[str, Study]) -> Values:
                 continue
             values = figure.model_dump(mode="json", exclude_defaults=True)
             parts = conditions_of(figure.where).get(PART)
+            own_parts = list(dict.fromkeys(p for x in study.expanded.points for p in x.parts))
+            roles = (figure.x, *figure.color, *figure.facet, *figure.relative_to)
+            if parts is None and own_parts and PART in roles:
+                # With the whole study as its only part, the figure would average the study's own parts.
+                parts = own_parts
             if parts is None and all(other == figure for other in others):
                 figures[title] = values
                 continue
-            if parts is None and PART in (figure.x, *figure.color, *figure.facet):
-                # With the whole study as its only part, the figure would average the study's own parts.
-                parts = list(
-                    dict.fromkeys(p for point in study.expanded.points for p in point.parts)
-                )
+            if PART in figure.relative_to:
+                control = _within(name, str(figure.relative_to[PART]))
+                values["relative_to"] = figure.relative_to | {PART: control}
             where = figure.where | {PART: [_within(name, part) for part in parts or [""]]}
             own = _titles_of(name, study)
             disputed = {key: own[key] for key in own if key in _disputed_titles(studies)}
-            values[TITLES] = disputed | dict(figure.titles)
+            values[TITLES] = disputed | _titles_of(name, study, figure.titles)
             figures[title if is_unique else _within(name, title)] = values | {"where": where}
     return figures
 
