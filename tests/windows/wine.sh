@@ -31,7 +31,9 @@ export MLFLOW_DISABLE_TELEMETRY=true GX_ANALYTICS_ENABLED=false
 export PATH=$top/bin:$PATH LC_ALL=C.UTF-8
 unset PYTHONDONTWRITEBYTECODE PYTHONPATH
 mkdir -p "$WINEPREFIX"
-exec unshare --net bash -c '
+# Debian's Wine has no preloader, so a randomly placed heap can take an address that Windows needs. That
+# process then fails to start. setarch switches the random placement off.
+exec unshare --net setarch --addr-no-randomize bash -c '
     ip link set lo up
     /usr/lib/wine/wineserver --persistent
     trap "/usr/lib/wine/wineserver --kill; /usr/lib/wine/wineserver --wait" EXIT
