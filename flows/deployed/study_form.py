@@ -175,7 +175,7 @@ class _Sweep:
 
     @property
     def is_open(self) -> bool:
-        """Whether the key holds data, so that it accepts values that nobody has listed."""
+        """Whether the key holds data, so that it accepts values that are not listed."""
         if self.choices or self.key == APPLY_KEY:
             return False
         if isinstance(self.model.config, ExternalSettings):
@@ -184,7 +184,7 @@ class _Sweep:
 
     @property
     def takes_words(self) -> bool:
-        """Whether the key accepts strings that nobody has listed."""
+        """Whether the key accepts strings that are not listed."""
         name = self.key.removeprefix("parameters.").partition(".")[0]
         is_code = name in self.model.in_templates or name in getattr(self.model.config, CLASSES, {})
         has_files = any(is_path(value) for _, value in leaves(self.own))

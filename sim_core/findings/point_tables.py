@@ -21,7 +21,7 @@ from quorumlab.sim_core.metrics.meanings import Meanings
 
 MAX_FACTORS = 4
 MAX_BESIDE_NAMES = 6
-"""Named points that differ in more settings are told apart by their names alone."""
+"""Named points that differ in more settings get only their names, and no columns."""
 
 
 def are_numbered(labels: Sequence[str]) -> bool:

@@ -1,6 +1,6 @@
 """Name a point by its values. Its label stays in files, commands and frames, where programs look it up.
 
-A sweep makes labels such as `burnt_delivery_interval-5_reorder_threshold-2`. Nobody can sort a table by
+A sweep makes labels such as `burnt_delivery_interval-5_reorder_threshold-2`. A table cannot be sorted by
 that, and a sentence with three of them cannot be read. So a label is taken apart again, into the name that
 the user has given and the swept values:
 

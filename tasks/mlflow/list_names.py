@@ -24,7 +24,7 @@ SHOWN_INPUT = 32
 """About so many characters of an input's name fit."""
 MAX_NAME = 200
 MAX_POINTS = 300
-"""Each input costs a request, and nobody reads a longer list."""
+"""Each input costs a request, and a longer list is too long to read."""
 SOURCE_TYPE = "quorumlab.point"
 """Tells these inputs from the data sets that users have logged."""
 

@@ -1,4 +1,4 @@
-"""A stopped sweep says what it keeps, and its failures are told once."""
+"""A stopped sweep says what it keeps, and reports its failures once."""
 
 import re
 import signal
