@@ -53,6 +53,7 @@ from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
 from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.followers import Followers
+from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
@@ -134,6 +135,8 @@ def simulate(
                     )
                 is_seed_checked = True
                 executed.append(len(missing))
+        if dispatcher is not None and (summary := dispatcher.fork_sharing.summary()):
+            session.note(summary)
         if delivery.record.pending_runs():
             session.listener.stage("delivering outputs")
             deliver_pending(session.ledger, session.name, delivery)
@@ -177,6 +180,7 @@ class _Dispatcher:
     ) -> None:
         self._needs = needs
         self._isolation = IsolationCost(session.note)
+        self.fork_sharing = ForkSharing()
         self._delivery = delivery
         self._files = RunFiles(session.workspace.folder)
         self._session = session
@@ -248,6 +252,7 @@ class _Dispatcher:
                 self._isolation,
                 self._failures,
             )
+            context.fork_sharing = self.fork_sharing
             context.warm_ups = warm_ups
             context.followers = followers
             total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)
@@ -348,7 +353,8 @@ class _Dispatcher:
             return waiting.take_check(witness), kind
         n_workers = _n_workers(adaptation.in_flight)
         max_seconds = self._executor.max_batch_seconds
-        return waiting.take(n_workers, adaptation.batch_runs, max_seconds, kind=kind), kind
+        max_runs = self.fork_sharing.limit_batch(adaptation.batch_runs, len(waiting), n_workers)
+        return waiting.take(n_workers, max_runs, max_seconds, kind=kind), kind
 
     def _announce(self, batch: Batch) -> None:
         for spec in batch.specs:

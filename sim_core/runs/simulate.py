@@ -83,6 +83,8 @@ class RunSpec:
     """Values of uncertain inputs. They are kept apart until the run starts, so runs share `config`."""
     is_repeat: bool = False
     """See `ExecutionOptions.is_repeat`."""
+    may_share_fork: bool = False
+    """Whether the driver expects a gain from `shared_forks`."""
 
     def resolved(self) -> RunSpec:
         """Return the run with its drawn values among its settings."""
@@ -107,6 +109,20 @@ class RunSpec:
 
 
 @dataclass(frozen=True)
+class SharingReport:
+    """What a worker has found out about a group of runs that were to share a fork."""
+
+    n_runs: int = 0
+    """The runs that are stored from the shared fork."""
+    shared_seconds: float = 0.0
+    """The time of the last of them."""
+    alone_seconds: float = 0.0
+    """The time of the same run in a fork of its own."""
+    obstacle: str | None = None
+    """Why no further runs may share a fork. See `SharedForks.obstacle_to_sharing`."""
+
+
+@dataclass(frozen=True)
 class Resources:
     """Resource usage of a segment. It is not hashed."""
 
@@ -118,6 +134,7 @@ class Resources:
     isolation_seconds: float = 0.0
     repeated_imports: tuple[float, str] = (0.0, "")
     """See `Progress.repeated_imports`."""
+    sharing: SharingReport | None = None
 
 
 @dataclass(frozen=True)
@@ -177,13 +194,14 @@ def simulate_replicates(
     clock: Callable[[], float] = time.monotonic,
     resident: Callable[[], float] = resident_mb,
     start: Callable[..., Simulation] | None = None,
+    sharing: str = "",
 ) -> Iterator[Segment]:
     """Yield the segments of runs that start at step 0 or from checkpoints of the same step.
 
     The runs differ only in key and replicate. They advance together, with the same results as if
     run separately. Segments end at checkpoints, at the end of a shared prefix and at `cuts`. The
     last segment has the summary. Resuming at the horizon yields one empty segment. `start` takes
-    the place of `Model.start`.
+    the place of `Model.start`, and `sharing` is passed on in the `ExecutionOptions`.
 
     Raises:
         UserError: the settings cannot be simulated, for example because a data file is missing.
@@ -218,6 +236,7 @@ def simulate_replicates(
         spec.times_checkpoints,
         is_checked=spec.is_checked,
         is_repeat=spec.is_repeat,
+        sharing=sharing,
     )
     began = time.monotonic()
     simulation = (start or spec.model.start)(spec.config, replicates, options)

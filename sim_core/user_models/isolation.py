@@ -4,7 +4,8 @@ No run may see what an earlier one has left in global variables. A new interpret
 that, but imports the model again, which takes seconds with Mesa. There are two quicker ways:
 
 - `fork`, the default on Linux. A fork of the imported model is as clean as a new interpreter. But it loses
-  the threads of its parent, and shares its sockets and locks.
+  the threads of its parent, and shares its sockets and locks. Many short runs may use one fork in turn
+  (`runs/shared_forks.py`), unless the user has set `isolation=fork`.
 - `reimport`, the default on Windows and macOS. The libraries stay loaded, and the model's own modules are
   imported again (`model_process/reimport.py`). `library_check.py` makes sure that this changes no result.
 
@@ -64,6 +65,10 @@ class Isolation:
         if self.has_forks or request["binding"]["kind"] in ("command", "program"):
             return "fork"  # for another program, this only says that it may stay alive
         return "process" if is_trial else "reimport"
+
+    def gives_forks(self, model: Description) -> bool:
+        """Return whether the runs of a Python model get forks by default."""
+        return self.has_forks and not (model.get("obstacle_to_fork") or self.is_given_up)
 
     def begin_request(self) -> bool:
         """Forget how the last request ended. Return whether this one is the first after `give_up`."""

@@ -45,6 +45,7 @@ from quorumlab.sim_core.user_models.model_process.messages import Description, R
 from quorumlab.sim_core.user_models.parameters import Call, call_of
 from quorumlab.sim_core.user_models.process import ModelProcess
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.shared_fork import SharedFork
 from quorumlab.sim_core.user_models.shared_libraries import (
     ACCEPTED,
     SOCKET,
@@ -102,6 +103,7 @@ class LoadedModel:
         self.isolation = Isolation(settings.isolation)
         self.library_check = LibraryCheck()
         self.last_isolation = ""
+        self.shared_fork = SharedFork()
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
         """Settings of earlier releases with their bindings; see `with_binding`."""
         self._isolation = self._setting = settings.isolation
@@ -178,6 +180,7 @@ class LoadedModel:
         self, request: Request, poll: Callable[[], None], max_mb: float | None
     ) -> Generator[Response]:
         process = self.process()
+        self.shared_fork.expect(request, process)
         self.is_clean = False
         self.checkout.edit(request.get("edits", {}))
         if request.get("saves") or request.get("resume"):
@@ -191,13 +194,17 @@ class LoadedModel:
         process = self.answering
         is_python = request["binding"]["kind"] not in ("command", "program")
         is_shared = self.last_isolation == "reimport"
-        is_default_fork = is_python and not request["isolation"] and self.last_isolation == "fork"
+        is_chosen = (
+            request["isolation"] or "sharing" in request
+        )  # the engine tries the latter again
+        is_default_fork = is_python and not is_chosen and self.last_isolation == "fork"
         is_second_try = self.isolation.begin_request()
         numbers = Numbers(has_steps=not request.get("resume"))
         began = time.monotonic()
         try:
             with closing(responses):
                 for response in responses:
+                    self.shared_fork.note(response)
                     if is_shared:
                         self.library_check.note_shared(response)
                     elif is_reference:

@@ -50,6 +50,7 @@ from quorumlab.sim_core.model_interface.lengths import OwnLength
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.shared_forks import SharedForks
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.runs.signatures import signing_key
@@ -129,6 +130,7 @@ class External(
     PointNames,
     Placement,
     SeedCheck,
+    SharedForks,
     Rehearsing,
     Hashing,
     OwnLength,
@@ -320,6 +322,17 @@ class External(
         """Start or resume a run."""
         (replicate,) = replicates
         return ExternalRun(settings, replicate, options)
+
+    def obstacle_to_sharing(self, settings: ExternalSettings) -> str | None:
+        """Return why runs cannot share a fork, None if they can, or "" if they have no forks at all."""
+        loaded = loaded_model_of(settings)
+        is_python = settings.binding is not None and settings.binding.is_python
+        if settings.isolation or not is_python:
+            return ""
+        process = loaded.process()
+        if not loaded.isolation.gives_forks(process.description):
+            return ""
+        return loaded.shared_fork.obstacle(process)
 
     def rehearsal_notes(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]

@@ -16,6 +16,7 @@ from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import Failures
 from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.followers import Followers
+from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
@@ -48,6 +49,7 @@ class BatchContext:
         self.occupancy = occupancy
         self.pace = pace or Pace()
         self.isolation = isolation or IsolationCost(session.note)
+        self.fork_sharing = ForkSharing()
         self.failures = failures or Failures(session)
         self.steps = 0
         """The number of committed steps."""

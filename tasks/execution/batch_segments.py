@@ -121,6 +121,7 @@ class BatchSegments:
         resources = segment.resources
         self._session.telemetry.segment(trace, segment, spec)
         self._context.isolation.add(resources)
+        self._context.fork_sharing.add(resources)
         n_steps = segment.next_step - segment.first_step
         if n_steps and not segment.shared:
             self._context.pace.add(

@@ -33,6 +33,7 @@ Task = Literal[
     "objects",
     "script",
     "measure",
+    "sharing",
 ]
 
 
@@ -50,6 +51,7 @@ class Request(TypedDict, total=False):
     intervention: Values  # its `step`, `apply` and `values`
     isolation: str | None  # without one, `LoadedModel.ask` chooses
     is_protected: bool  # stop before a change outside the private copy
+    sharing: str  # "shared" or "alone", see `sharing.serving`
     sent_at: float
     # Seeds
     replicate: int
@@ -110,11 +112,12 @@ class Response(TypedDict, total=False):
     warnings: list[Any]
     opened: Values  # the files that it has used, see `opened.report`
     holds_files: bool
+    ends_shared_fork: bool
     library_change: str  # a variable of a library that this run has changed
     cpu_seconds: float
     isolation_seconds: float  # from the request to the call of the model
     repeated_imports: tuple[float, str]  # their seconds, and why runs do not share them
-    not_shared: str  # in the pause of `shared_libraries`: why the process stays an ordinary one
+    not_shared: str  # why `shared_libraries` or `sharing` cannot be used
     rss_mb: float
     # The end of a task
     trial: Values

@@ -18,6 +18,7 @@ import importlib.util
 import linecache
 import os
 import sys
+import time
 import types
 from collections.abc import Iterator
 from contextlib import suppress
@@ -97,6 +98,7 @@ class PythonScript:
             self._put_on_path()
             self._reporters(request)
         self.seeds.start(request)
+        end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
         module = self._run(request["notebook"])
         _wait_for_threads()
         is_shared = request["isolation"] in ("none", "reimport")
@@ -143,7 +145,7 @@ class PythonScript:
             return
         for warning in self.seeds.warnings():
             report.warn(warning)
-        yield report.done(metrics) | {"source": source, "mesa_seed": self.seeds.of_mesa}
+        yield report.done(metrics) | end | {"source": source, "mesa_seed": self.seeds.of_mesa}
 
     def _reporters(self, request: Request) -> Reporters:
         recorded = request.get("recorded", {})

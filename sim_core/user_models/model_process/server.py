@@ -15,6 +15,7 @@ The order of events:
    interpreter, which imports the model again. With `none`, the server answers itself, as it also
    does for commands and programs, which have their own processes anyway. With `reimport`, it answers
    itself and then forgets the model (`reimport`). Such a server starts a new interpreter without a fork.
+   If a request asks for `sharing`, its fork goes on to answer the next requests too.
 4. The server waits for the child. An exception of the model is an ordinary response with `error`.
    But if the child dies, say of a segmentation fault, the server dies of the same signal. quorumlab
    then reports that signal, and starts a new server for the next run.
@@ -33,7 +34,6 @@ and why modules that few runs need are imported late.
 from __future__ import annotations
 
 import atexit
-import gc
 import json
 import os
 import sys
@@ -45,26 +45,23 @@ from pathlib import Path
 from typing import IO, TYPE_CHECKING, NoReturn, cast
 
 from . import forking, opened
+from .answering import after_child, answer, finish_and_exit, prepare_forks, send
 from .calling.head_start import HEAD_START, import_libraries_and_wait
 from .calling.loading import ImportedTwice
 from .ending import (
-    THREAD_STOPPED,
     Files,
-    end_program,
     files_being_written,
-    flush_files,
     freeze_objects,
     release_model,
-    wait_for_threads,
 )
 from .libraries import SHARE_AT, copy, import_from_copy
 from .messages import Description, Request, Response
 from .position import share_position
-from .protocol import ALMOST_ANSWERED, ANSWERED, PACKAGE_FOLDER, PRINTED, format_error
+from .protocol import PACKAGE_FOLDER, PRINTED
 from .python_model import PythonModel
-from .system.processes import IS_UNIX, exit_like, peak_rss_mb, seconds_of_children
+from .system.processes import IS_UNIX
 from .target import Target
-from .trials.trial import end_protection
+from .trials.guard import end_protection
 
 if TYPE_CHECKING:
     from .reimport import Reimport
@@ -106,6 +103,7 @@ def main(target: str, mode: str = "") -> None:
         ).pause
     if not forking.may_fork() and mode != ONCE:
         serve_without_forks(model, requests, responses)
+    sharing = None
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:
@@ -118,6 +116,10 @@ def main(target: str, mode: str = "") -> None:
                 replace_interpreter(
                     model, requests, responses, UNLOADED
                 )  # runs may need what it holds
+        elif request["task"] == "sharing":
+            from .sharing.serving import answer_about_sharing  # few experiments need it
+
+            answer_about_sharing(model, responses)
         elif not model.is_python(request) or request["isolation"] == "none":
             answer_and_stay(model, request, responses)
         else:
@@ -125,7 +127,13 @@ def main(target: str, mode: str = "") -> None:
             if not model.late_imports.may_fork:
                 request["isolation"] = "process"
             model.expect(request)
-            isolate(model, request, responses, prepare_forks())
+            if "sharing" in request:
+                from .sharing.serving import SharingServer
+
+                sharing = sharing or SharingServer(model, requests, responses)
+                sharing.start_fork(request)
+            else:
+                isolate(model, request, responses, prepare_forks())
 
 
 def serve_without_forks(model: Target, requests: IO[bytes], responses: IO[bytes]) -> None:
@@ -194,7 +202,7 @@ def ask_new_interpreter(model: Target, request: Request, responses: IO[bytes]) -
         file.seek(0)
         command = _command(model, ONCE)
         exit_code = subprocess.call(command, stdin=file, stdout=responses, cwd=model.folder)  # noqa: S603
-    _after_child(exit_code, responses)
+    after_child(exit_code, responses)
 
 
 def _command(model: Target, mode: str) -> list[str]:
@@ -204,14 +212,6 @@ def _command(model: Target, mode: str) -> list[str]:
 def refuse_breakpoint(*_: object, **__: object) -> NoReturn:
     """Stand in for the debugger, which would find no terminal."""
     raise RuntimeError("breakpoint() stops only under quorumlab replay RUN --pdb")
-
-
-def prepare_forks() -> Files:
-    """Leave nothing that each child would do again. Return the files that are open for writing."""
-    flush_files()
-    freeze_objects()
-    gc.collect()  # it empties Python's lists of spare objects, which lie on many pages
-    return files_being_written()
 
 
 def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Files) -> None:
@@ -226,16 +226,7 @@ def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Fi
                 pass
         # The request wants a new interpreter, or the model cannot be imported twice in one.
         become_fresh_interpreter(model, request, responses)
-    _after_child(forking.exit_code_of(child), responses)
-
-
-def _after_child(exit_code: int, responses: IO[bytes]) -> None:
-    if exit_code == ALMOST_ANSWERED:
-        # The child's files are complete now, so quorumlab may have its last response.
-        responses.write(b"\n")
-        responses.flush()
-    elif exit_code != ANSWERED:
-        exit_like(exit_code)
+    after_child(forking.exit_code_of(child), responses)
 
 
 def become_fresh_interpreter(model: Target, request: Request, responses: IO[bytes]) -> NoReturn:
@@ -267,28 +258,6 @@ def answer_and_exit(
     finish_and_exit(last, responses, before)
 
 
-def finish_and_exit(
-    last: Response, responses: IO[bytes], before: Files, *, is_server: bool = False
-) -> NoReturn:
-    """Complete the model's files, send the last response, and exit.
-
-    Python's full shutdown is slow, so it happens only if a file is open that was not `before`. The line
-    of the last response is then left open, and counts when this process has ended. So does a server's.
-    """
-    has_ended = wait_for_threads()
-    end_program()
-    if not has_ended and "warnings" in last:
-        last["warnings"].append(THREAD_STOPPED)
-    if "opened" in last:
-        last["opened"] = opened.report()
-    if not has_ended or files_being_written() <= before:
-        send(responses, last, end=b"" if is_server else b"\n")
-        os._exit(ALMOST_ANSWERED if is_server else ANSWERED)
-    send(responses, last, end=b"")
-    gc.unfreeze()
-    sys.exit(ALMOST_ANSWERED)
-
-
 def answer_and_stay(model: Target, request: Request, responses: IO[bytes]) -> Response:
     """Answer in this process, which later runs use too. Return the last response."""
     of_import = set(opened.written)
@@ -304,42 +273,9 @@ def answer_and_stay(model: Target, request: Request, responses: IO[bytes]) -> Re
     return last
 
 
-def answer(model: Target, request: Request, responses: IO[bytes]) -> Response:
-    """Send all responses to a request but the last, and return that."""
-    used = cpu_seconds()
-    last = Response()
-    opened.begin()
-    try:
-        for last in (
-            model.execute(request)
-            if request
-            else [cast("Response", dict(model.describe(), done=True))]
-        ):
-            if "done" not in last and "error" not in last:
-                send(responses, last)
-    except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
-        return {"error": format_error(error)}
-    return last | {
-        "cpu_seconds": cpu_seconds() - used,
-        "rss_mb": peak_rss_mb(),
-        "opened": opened.report(),
-    }
-
-
-def send(stream: IO[bytes], message: Request | Response, end: bytes = b"\n") -> None:
-    """Write one line of JSON. NaN and infinities are written as Python reads them."""
-    stream.write(json.dumps(message).encode() + end)
-    stream.flush()
-
-
 def send_and_wait(responses: IO[bytes], requests: IO[bytes], message: Response) -> None:
     """Send a response, and wait for the next request. Without one, the watcher ends this process."""
     send(responses, message)
     if not requests.readline():
         while True:
             time.sleep(60)
-
-
-def cpu_seconds() -> float:
-    """Return the CPU time of this process and its finished children."""
-    return time.process_time() + seconds_of_children()

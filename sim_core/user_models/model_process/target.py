@@ -14,7 +14,7 @@ from .protocol import Unusable
 from .python_model import PythonModel
 from .reading.parquet import can_read_parquet
 from .trials.by_hand import run_script
-from .trials.trial import protect_shared_files
+from .trials.guard import protect_shared_files
 
 if TYPE_CHECKING:
     from .commands import Command, Program
@@ -74,6 +74,11 @@ class Target:
             return self.python.describe(may_import=False) | {"may_be_started": True}
         except (SyntaxError, Unusable):  # its first line may name another Python
             return self._commands[0].describe()
+
+    @property
+    def module_name(self) -> str:
+        """The module of a function or class, once it is imported."""
+        return self.python.module_name if isinstance(self.python, PythonModel) else ""
 
     def is_python(self, request: Request) -> bool:
         """Return whether a request runs the user's code in this interpreter, and not as another program."""

@@ -18,6 +18,7 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 import quorumlab
+from tests.support.model_oracle.sharing import NOT_RESTORED, RESTORED
 
 ONE_IN = 7
 LIBRARY = """\
@@ -119,6 +120,9 @@ IN_A_LIBRARY = {
     ),
 }
 HABITS = IN_THE_MODEL | IN_A_LIBRARY
+ALL_HABITS = HABITS | RESTORED | NOT_RESTORED
+"""Shared forks must cope with these too."""
+SHARED = "ORACLE_SHARES_FORKS"
 SHAPES = {
     "function": (
         "def run(size=1, seed=0):\n    {lines}\n    return {{'z': z, 'y': size * random.Random(seed).random()}}",
@@ -160,14 +164,14 @@ class Case(NamedTuple):
     seeds: tuple
 
     @classmethod
-    def of(cls, seed):
+    def of(cls, seed, habits=HABITS):
         rng = random.Random(f"leftovers {seed}")
         sizes = tuple(rng.sample((1, 2, 3), rng.choice((2, 3))))
         seeds = tuple(rng.sample((11, 12, 13), rng.choice((1, 2, 3))))
-        return cls(rng.choice(list(HABITS)), rng.choice(list(SHAPES)), sizes, seeds)
+        return cls(rng.choice(list(habits)), rng.choice(list(SHAPES)), sizes, seeds)
 
     def write(self, project):
-        top, lines = HABITS[self.habit]
+        top, lines = ALL_HABITS[self.habit]
         (project / "data").mkdir(parents=True)
         (project / "data" / "a.txt").write_text("a")
         (project / "helper.py").write_text("n = 0")
@@ -184,7 +188,7 @@ class Case(NamedTuple):
         return size, seed, found["z"], found["y"]
 
 
-def wrong_runs(case, folder):
+def wrong_runs(case, folder, isolation="reimport"):
     """Return the runs of a case that differ from a new interpreter's, and the warnings of its experiment."""
     (libraries := folder / "site-packages").mkdir(parents=True)
     (libraries / "toolkit.py").write_text(LIBRARY)
@@ -201,7 +205,7 @@ def wrong_runs(case, folder):
             f"parameters.size={','.join(map(str, case.sizes))}",
             f"experiment.seeds={list(case.seeds)}",
             *(["simulation.steps=2"] if case.shape == "class" else []),
-            *("isolation=reimport", "workspace=../workspace", "check_seed=false", *QUICK),
+            *(f"isolation={isolation}", "workspace=../workspace", "check_seed=false", *QUICK),
             quiet=True,
         )
     runs = results.to_frame().to_dict("records")
@@ -213,8 +217,9 @@ def differences(seed, folder):
     """Yield how the runs of a seed's model differ from those by hand."""
     from tests.support.model_oracle.judging import Difference
 
-    case = Case.of(seed)
-    if wrong := wrong_runs(case, folder)[0]:
+    is_shared = SHARED in os.environ
+    case = Case.of(seed, ALL_HABITS if is_shared else HABITS)
+    if wrong := wrong_runs(case, folder, "null" if is_shared else "reimport")[0]:
         yield Difference("an earlier run shows", f"{case}: {wrong}")
 
 

@@ -6,6 +6,7 @@ import shutil
 import tempfile
 import time
 import traceback
+from contextlib import nullcontext
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import NamedTuple
@@ -26,6 +27,7 @@ from tests.support.model_oracle.collecting import ONE_IN, collecting_differences
 from tests.support.model_oracle.judging import Difference, judge_end, judge_unchanged
 from tests.support.model_oracle.parts import EDITED
 from tests.support.model_oracle.projects import build
+from tests.support.model_oracle.sharing import forced_sharing
 from tests.support.model_oracle.sources import sources
 from tests.support.model_oracle.through_quorumlab import Commands
 
@@ -41,6 +43,7 @@ class Verdict(NamedTuple):
     reached: str | None
     """The fault point at which a command was interrupted."""
     wall_seconds: float
+    n_shared: int = 0
 
     def __str__(self):
         lines = [f"seed {self.seed}: {compose(self.seed)}"]
@@ -55,7 +58,8 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
     began = time.monotonic()
     folder = Path(tempfile.mkdtemp(prefix=f"{seed}-", dir=parent)).resolve()
     story = Story(compose(seed), folder)
-    with own_environment():
+    sharing = forced_sharing() if leftovers.SHARED in os.environ else nullcontext([])
+    with own_environment(), sharing as reports:
         try:
             differences = list(story.tell()) if "stories" in parts else []
             is_drawn = seed % interventions.ONE_IN == 2 or "stories" not in parts
@@ -74,7 +78,8 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
             differences = [Difference("exception", traceback.format_exc())]
     if not (keep and differences):
         shutil.rmtree(folder)
-    return Verdict(seed, differences, story.reached, time.monotonic() - began)
+    n_shared = sum(report.n_runs for report in reports)
+    return Verdict(seed, differences, story.reached, time.monotonic() - began, n_shared)
 
 
 class Story:

@@ -13,27 +13,21 @@ The answer is "mixed" if some reporters were collected after their change and ot
 no reporter changes, the random generators show whether the work came after the collection. Without
 any sign in `MOST_STEPS` steps, the answer is "unknown".
 
-The user has not asked for these steps, so they must leave no trace. `_Guard` ends the trial before
+The user has not asked for these steps, so they must leave no trace. `guard` ends the trial before
 the model changes a file outside its private copy, or starts a program that might do so.
 """
 
 from __future__ import annotations
 
-import os
-import sys
 import time
-import traceback
-from functools import cache
-from pathlib import Path
 from typing import Any
 
 from ..calling.own_end import can_end_itself
 from ..calling.stepping import Stepper
 from ..calling.stopping import is_boolean
 from ..hooks import before_call, is_from
-from ..libraries import copy
 from ..messages import Response
-from ..protocol import Unusable, Values, is_own_file
+from ..protocol import Values
 from ..reading.attributes import may_have_results_in_dictionaries, optional
 from ..reading.categories import StateCounts
 from ..reading.collections_log import notes_of
@@ -47,84 +41,11 @@ from ..reading.collectors import (
 )
 from ..reading.kept_tables import keep
 
-CHANGES = {
-    "os.rename": 2, "os.link": 2, "os.remove": 1, "os.rmdir": 1, "os.truncate": 1,
-    "os.chmod": 1, "os.utime": 1, "shutil.rmtree": 1, "sqlite3.connect": 1,
-}  # fmt: skip
-"""Events, and how many of their first arguments are paths."""
-OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
-"""The events that act on a link itself, and not on its target."""
-STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn")
 SAMPLE_SECONDS = 0.1
 # A model with collectors takes at least `LEAST_STEPS`, and goes on while it is unclear when it
 # collects.
 LEAST_STEPS = 5
 MOST_STEPS = 20
-
-
-class _Guard:
-    """Ends the trial before it changes a file outside the private copy, or starts a program."""
-
-    def __init__(self) -> None:
-        import tempfile  # only a trial needs it
-
-        self.is_active = False
-        caches = (os.path.expanduser(f"~/{name}") for name in (".cache", ".config", ".matplotlib"))  # noqa: PTH111
-        self._free = {
-            os.path.realpath(each) for each in (copy().get("top", "/"), "/dev", os.devnull, *caches)
-        }
-        self._temporary = Path(tempfile.gettempdir()).resolve()
-
-    def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if not self.is_active:
-            return
-        if (event == "open" and arguments[2] & (os.O_WRONLY | os.O_RDWR)) or (
-            event == "os.mkdir" and not os.path.lexists(arguments[0])
-        ):
-            self._changing(arguments[0])
-        elif event == "os.symlink":
-            self._changing(arguments[1], follows_link=False)
-        elif event in CHANGES:
-            for path in arguments[: CHANGES[event]]:
-                self._changing(path, follows_link=event not in OF_A_NAME)
-        elif event in STARTS_A_PROGRAM and _is_called_by_the_model():
-            raise Unusable("it starts another program")
-
-    def _changing(self, file: Any, *, follows_link: bool = True) -> None:
-        if not isinstance(file, (str, bytes, os.PathLike)):
-            return
-        path = Path(os.fsdecode(file))
-        is_plain = follows_link or path.name in ("", "..")
-        path = Path(os.path.realpath(path)) if is_plain else path.parent.resolve() / path.name
-        if path.parent == self._temporary and not os.path.lexists(path):  # as `tempfile` makes them
-            self._free.add(str(path))
-        is_free = any(map(path.is_relative_to, self._free)) or "__pycache__" in path.parts
-        if is_own_file(str(path)) and not is_free and path != self._temporary:
-            raise Unusable(f"it would change {path}")
-
-
-def protect_shared_files() -> None:
-    """Let the trial leave no trace outside the private copy, as far as Python can tell."""
-    _guard().is_active = True
-
-
-def end_protection() -> None:
-    """Let later runs of this process change any file. Python cannot remove an audit hook."""
-    _guard().is_active = False
-
-
-@cache
-def _guard() -> _Guard:
-    guard = _Guard()
-    sys.addaudithook(guard.audit)
-    return guard
-
-
-def _is_called_by_the_model() -> bool:
-    """Return whether the nearest code outside Python's own library is the user's."""
-    files = (frame.f_code.co_filename for frame, _ in traceback.walk_stack(sys._getframe()))  # noqa: SLF001
-    nearest = next((f for f in files if "-packages" in f or is_own_file(f)), "<none>")
-    return is_own_file(nearest)
 
 
 def try_out(stepper: Stepper, horizon: int) -> Values:

@@ -1,0 +1,102 @@
+"""The settings of a process that compiled code keeps, and that `heap` therefore cannot see.
+
+Those that models commonly change are restored. The others are only compared, so a change ends the fork.
+Context variables, such as the error state of NumPy 2, need neither: each run gets a copy of the context.
+"""
+
+from __future__ import annotations
+
+import abc
+import atexit
+import os
+import signal
+import sys
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from ..system.descriptors import open_descriptors
+
+Restore = Callable[[], object]
+READERS = {
+    "sys": ("getswitchinterval", "get_int_max_str_digits", "gettrace", "getprofile"),
+    "gc": ("isenabled", "get_threshold", "get_debug"),
+    "_csv": ("field_size_limit",),
+    "numpy": ("geterr", "geterrcall", "getbufsize"),
+    "scipy.special": ("geterr",),
+}
+"""Functions that return a setting, by their module."""
+
+
+class ProcessSettings:
+    """The settings as they are when a shared fork begins."""
+
+    def __init__(self) -> None:
+        self._folder = os.getcwd()  # noqa: PTH109
+        self._recursion_limit = sys.getrecursionlimit()
+        self._restore_libraries = list(filter(None, [_noted_numpy(), _noted_decimal()]))
+        self._readers = [
+            getattr(sys.modules[module], name)
+            for module, names in READERS.items()
+            for name in names
+            if hasattr(sys.modules.get(module), name)
+        ]
+        self._signals = sorted(map(int, signal.valid_signals()))
+        self._first = self._read()
+        self.restore(())  # the context of `decimal` is changed in place, so a run needs a copy
+
+    def restore(self, changed_variables: Iterable[bytes]) -> bool:
+        """Restore the settings, and return whether all of them are as before.
+
+        The environment variables get the values of `os.environ`, so the heap must be restored first.
+        """
+        for name in changed_variables:
+            if name in os.environb:
+                os.putenv(name, os.environb[name])
+            else:
+                os.unsetenv(name)
+        try:
+            os.chdir(self._folder)
+        except OSError:  # the run has removed it
+            return False
+        sys.setrecursionlimit(self._recursion_limit)
+        for restore in self._restore_libraries:
+            restore()
+        return self._read() == self._first
+
+    def _read(self) -> list[Any]:
+        mask = os.umask(0)
+        os.umask(mask)
+        locale = sys.modules.get("_locale")
+        streams = (sys.__stdin__, sys.__stdout__, sys.__stderr__)
+        return [
+            [read() for read in self._readers],
+            mask,
+            locale and locale.setlocale(locale.LC_ALL),
+            # The public `getsignal` makes an enumeration of each value, which takes 20 times as long.
+            list(map(sys.modules["_signal"].getsignal, self._signals)),
+            signal.getitimer(signal.ITIMER_REAL),
+            signal.pthread_sigmask(signal.SIG_BLOCK, ()),
+            os.getpriority(os.PRIO_PROCESS, 0),
+            os.sched_getaffinity(0),
+            abc.get_cache_token(),
+            atexit._ncallbacks(),  # noqa: SLF001
+            [stream and (stream.closed, stream.encoding, stream.errors) for stream in streams],
+            [(number, status.st_ino) for number, status in open_descriptors()],
+        ]
+
+
+def _noted_numpy() -> Restore | None:
+    """NumPy 1 keeps its error state for the thread, and not in a context variable."""
+    numpy = sys.modules.get("numpy")
+    if numpy is None or not hasattr(numpy, "geterr"):
+        return None
+    errors = numpy.geterr()
+    return lambda: numpy.geterr() == errors or numpy.seterr(**errors)
+
+
+def _noted_decimal() -> Restore | None:
+    decimal = sys.modules.get("_decimal")
+    if decimal is None:
+        return None
+    context = decimal.getcontext().copy()
+    return lambda: decimal.setcontext(context.copy())
