@@ -170,6 +170,8 @@ def prepare_process() -> None:
     correct_inherited_settings()
     # OpenBLAS's idle threads busy-wait, which takes CPU time from the workers.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    # Arrow's own allocator cannot use the memory that Python has freed, and keeps its own.
+    os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")
     gc.set_threshold(100_000, 20, 20)  # collecting garbage takes an eighth of the time of imports
     # SQLite releases the GIL for each row, and a busy thread then holds the GIL for this long.
     sys.setswitchinterval(0.0005)

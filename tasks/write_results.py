@@ -234,15 +234,23 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     (origin,) = subject.origins
     made_by = origin.in_a_line
     pictures: Gallery = {}
+
+    def add_data_sets() -> None:
+        if config.output.tables:
+            files.extend(_write_data_sets(session, outcome))
+
     if config.output.plots and config.named_figures:
+        add_data_sets()
         pictures, plots = _write_figures(session, outcome, made_by)
         files += plots
     elif config.output.plots:
         ResultFolder(session.folder).withdraw([OF_FIGURES])
         pictures, plots = write_pictures(
-            _charts(session, outcome), session.folder / "plots", made_by
+            _charts(session, outcome), session.folder / "plots", made_by, meanwhile=add_data_sets
         )
         files += plots
+    else:
+        add_data_sets()
     if config.output.tables:
         page = session.folder / PAGE
         write_report(subject, pictures, page)
@@ -273,15 +281,19 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     runs = session.folder / RUNS
     steps = session.folder / STEPS
     records = outcome.results.records
-    tables = []
     with writing_whole(runs) as file:
         runs_frame(records).to_parquet(file, index=False)
     write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
-    if any(descriptions(record.details) for record in records):
-        from quorumlab.tasks.report.data_sets import write_data_sets
+    return [runs, steps]
 
-        tables = write_data_sets(session.workspace.folder, session.folder, records, session.warn)
-    return [runs, steps, *tables]
+
+def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:
+    records = outcome.results.records
+    if not any(descriptions(record.details) for record in records):
+        return []
+    from quorumlab.tasks.report.data_sets import write_data_sets
+
+    return write_data_sets(session.workspace.folder, session.folder, records, session.warn)
 
 
 def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:

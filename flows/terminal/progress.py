@@ -238,8 +238,7 @@ class Terminal(ProgressListener):
                 self.display.advance(run.bar, steps)
             tenth = 10 * self._done // self._total
             # Progress may already be visible, either as bars or as one line per round.
-            is_shown = self.is_live or self._has_one_bar
-            if self._tenth < tenth < 10 and not is_shown:
+            if self._tenth < tenth < 10 and not (self.is_live or self._has_one_bar):
                 self._tenth = tenth
                 self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {self._runs_ended()}[/]")
 

@@ -10,6 +10,7 @@ from itertools import compress, islice
 from typing import Any
 
 from sqlalchemy import (
+    ColumnClause,
     ColumnElement,
     Connection,
     Select,
@@ -20,7 +21,6 @@ from sqlalchemy import (
     cast,
     exists,
     func,
-    literal_column,
     or_,
     select,
     update,
@@ -86,6 +86,12 @@ def in_parts(values: Sequence[Any]) -> list[Sequence[Any]]:
     return [values[at : at + KEYS_AT_ONCE] for at in range(0, len(values), KEYS_AT_ONCE)]
 
 
+class _UsedOnce(ColumnClause[int]):
+    """SQL that keeps its statement out of SQLAlchemy's cache, where each would hold 20 kB for nothing."""
+
+    inherit_cache = False
+
+
 def among(column: ColumnElement[int], runs: Sequence[int]) -> ColumnElement[bool]:
     """Return the condition that a column has one of some thousand run numbers.
 
@@ -95,7 +101,7 @@ def among(column: ColumnElement[int], runs: Sequence[int]) -> ColumnElement[bool
     run.id IN (3,1)
     """
     numbers = ",".join(f"{n:d}" for n in runs)
-    return column.op("IN", is_comparison=True)(literal_column(f"({numbers})"))
+    return column.op("IN", is_comparison=True)(_UsedOnce(f"({numbers})", is_literal=True))
 
 
 class ExperimentTables(Database):

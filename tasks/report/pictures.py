@@ -9,7 +9,7 @@ which they appear in the report, which begins with the figure that the answer re
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
 from pathlib import Path
@@ -39,9 +39,15 @@ Each takes almost a second to start, and a command cannot keep more than 3 of th
 
 
 def write_pictures(
-    sections: Iterable[Section], folder: Path, origin: str
+    sections: Iterable[Section],
+    folder: Path,
+    origin: str,
+    meanwhile: Callable[[], None] = lambda: None,
 ) -> tuple[Gallery, list[Path]]:
-    """Write each chart as SVG, PNG, PDF and CSV. Return the pictures by section, and the file paths."""
+    """Write each chart as SVG, PNG, PDF and CSV. Return the pictures by section, and the file paths.
+
+    `meanwhile` is other work of this process, which is done while the helpers draw.
+    """
     from quorumlab.sim_core.findings.charts.gallery import drawings
     from quorumlab.sim_core.findings.charts.source_data import csv_of
 
@@ -60,6 +66,7 @@ def write_pictures(
                 (title, _draw(drawing, origin), csv_of(chart))
                 for title, drawing, chart in drawings(sections)
             )
+        meanwhile()
         for title, (picture, contents), csv in drawn:
             gallery.setdefault(title, []).append(picture)
             for name, content in (contents | {f"{picture.name}.csv": csv}).items():
