@@ -13,7 +13,7 @@ A failure in the shared fork never counts. The run is simulated again in a fork 
 a crash or a limit is charged exactly as without sharing, and the runs before it are kept. The same happens
 to a run that turns out to be long, or that is about to do something that must not happen twice.
 
-For example, in a batch of 1,000 runs of 8 ms, the runs 500 and 1,000 are simulated twice. If run 700
+For example, in a batch of 1,000 runs of 10 ms, the runs 500 and 1,000 are simulated twice. If run 700
 crashes, run 699 is repeated, the runs 501 to 699 are passed on, and run 700 crashes again on its own.
 """
 
@@ -31,7 +31,7 @@ from quorumlab.sim_core.model_interface.shared_forks import SharedForks
 from quorumlab.sim_core.runs.run_files import PRINTED, FilePart
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, SharingReport
 
-GROUP_SECONDS = 4.0
+GROUP_SECONDS = 5.0
 """This is the most work that a kill can lose, and the longest that the progress display stands still."""
 MAX_RUN_SECONDS = 4.0
 """The first run also waits while the model's process records its objects, which can take 2 s."""
@@ -39,6 +39,7 @@ MAX_GROUP_BYTES = 64 << 20
 MIN_RUNS_PER_FAILURE = 10
 """If failures are more frequent, trying each run twice costs more than the sharing saves."""
 DIFFERS = "a run gave other results when it was repeated in a new fork"
+NOT_REPEATED = "a run could not be repeated in a new fork"
 
 Advance = Callable[[RunSpec, str], Generator[Any]]
 """Simulates a run from step 0 with a value of `ExecutionOptions.sharing`, and yields its items."""
@@ -122,9 +123,14 @@ def _check(held: Group, advance: Advance) -> SharingReport:
     """Repeat the last run of a group in a new fork."""
     spec, items = held[-1]
     repeated = _attempt(spec, advance, "alone")
-    if repeated is None or _results_of(repeated) != _results_of(items):
+    if repeated is None:
+        return SharingReport(obstacle=NOT_REPEATED)
+    if _results_of(repeated) != _results_of(items):
         return SharingReport(obstacle=DIFFERS)
-    return SharingReport(len(held), _seconds_of(items), _seconds_of(repeated))
+    share_of_start = _seconds_of(held[0][1]) / GROUP_SECONDS  # the first run prepares the fork
+    return SharingReport(
+        len(held), _seconds_of(items) * (1 + share_of_start), _seconds_of(repeated)
+    )
 
 
 def _results_of(items: Sequence[Any]) -> list[object]:
@@ -136,10 +142,10 @@ def _results_of(items: Sequence[Any]) -> list[object]:
 
 
 def _with_report(items: Iterable[Any], report: SharingReport) -> Iterator[Any]:
-    """Yield the items, with the report in the first segment."""
+    """Yield the items, with the report in the last segment of the first run."""
     is_sent = False
     for item in items:
-        if isinstance(item, Segment) and not is_sent:
+        if isinstance(item, Segment) and item.is_last and not is_sent:
             is_sent = True
             yield replace(item, resources=replace(item.resources, sharing=report))
         else:

@@ -115,7 +115,7 @@ class SharingReport:
     n_runs: int = 0
     """The runs that are stored from the shared fork."""
     shared_seconds: float = 0.0
-    """The time of the last of them."""
+    """The time of the last of them, with its share of the time that a shared fork needs to start."""
     alone_seconds: float = 0.0
     """The time of the same run in a fork of its own."""
     obstacle: str | None = None

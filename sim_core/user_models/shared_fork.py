@@ -5,10 +5,10 @@ from __future__ import annotations
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.process import ModelProcess
 
-MIN_ENDS = 4
-"""The first runs may end their forks only because they import something that the later ones have."""
-RUNS_PER_END = 20
-"""A new shared fork costs as much as this many ordinary ones, because its comparison touches all pages."""
+MIN_ENDS = 2
+"""The first run may end its fork only because it imports something that the later ones have."""
+RUNS_PER_END = 100
+"""A new shared fork has to record all objects, which costs as much as dozens of ordinary forks."""
 ENDS_TOO_OFTEN = "the runs change a library, or something else that cannot be restored"
 
 

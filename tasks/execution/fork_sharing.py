@@ -18,10 +18,12 @@ from __future__ import annotations
 
 import statistics
 import threading
-from collections import deque
+from collections import Counter, deque
 from enum import Enum, auto
 
+from quorumlab.sim_core.runs.shared_forks import DIFFERS
 from quorumlab.sim_core.runs.simulate import Resources
+from quorumlab.sim_core.text.doubts import Doubt
 
 MIN_SHARE = 0.1
 MIN_FORK_SECONDS = 10.0
@@ -29,9 +31,16 @@ FORK_FACTOR = 2
 """A fork costs about twice the time before the model is called, since page faults and its exit follow."""
 MIN_MEASURED = 8
 N_LATEST = 25
-N_TRIALS = 7
+N_TRIALS = 4
+"""Single times vary a lot, so the first verdict that this many trials give decides."""
 TRIAL_RUNS = 25
-"""The size of a batch during the trial."""
+"""The size of a batch until the decision."""
+EARLIER_RUNS_DOUBTED = Doubt(
+    "shared-fork-differs",
+    "A run gave other results in a shared fork than in its own. Its group was simulated again, but "
+    "earlier runs in shared forks may depend on each other",
+    advice="To simulate all runs again, add isolation=fork fresh=true.",
+)
 
 
 class _Phase(Enum):
@@ -49,8 +58,8 @@ class ForkSharing:
         self._phase = _Phase.MEASURING
         self._run_seconds: deque[float] = deque(maxlen=N_LATEST)
         self._fork_seconds: deque[float] = deque(maxlen=N_LATEST)
-        self._gains: list[float] = []
-        """For each trial, the share of a run's time that the sharing has saved."""
+        self._verdicts = Counter[bool]()
+        """How many trials have shown a gain, and how many have not."""
         self._n_shared = 0
         self._obstacle = ""
 
@@ -67,7 +76,8 @@ class ForkSharing:
                 is_short = fork_seconds > MIN_SHARE * statistics.median_low(self._run_seconds)
                 if is_short and fork_seconds * n_waiting / n_workers >= MIN_FORK_SECONDS:
                     self._phase = _Phase.TRYING
-            return min(max_runs, TRIAL_RUNS) if self._phase is _Phase.TRYING else max_runs
+            is_undecided = self._phase is _Phase.TRYING or 0 < len(self._run_seconds) < MIN_MEASURED
+            return min(max_runs, TRIAL_RUNS) if is_undecided else max_runs
 
     def add(self, used: Resources) -> None:
         """Take note of a segment. Only runs with the default isolation have `isolation_seconds`."""
@@ -85,6 +95,11 @@ class ForkSharing:
                 gain = 1 - report.shared_seconds / report.alone_seconds if report.n_runs else 0.0
                 self._add_trial(gain)
 
+    def warning_for(self, used: Resources) -> Doubt | None:
+        """Return a warning if a repeat has failed after others have passed, since they are only a sample."""
+        has_failed = used.sharing is not None and used.sharing.obstacle == DIFFERS
+        return EARLIER_RUNS_DOUBTED if has_failed and self._n_shared else None
+
     def summary(self) -> str | None:
         """Return the line that says which way was taken, or None if sharing was not considered."""
         if self._phase is _Phase.ENDED and self._obstacle:
@@ -98,12 +113,10 @@ class ForkSharing:
         return None
 
     def _add_trial(self, gain: float) -> None:
-        self._gains.append(gain)
-        if len(self._gains) < N_TRIALS:
-            return
-        if statistics.median(self._gains) >= MIN_SHARE:
+        self._verdicts[gain >= MIN_SHARE] += 1
+        if self._verdicts[True] >= N_TRIALS:
             self._phase = _Phase.SHARING
-        else:
+        elif self._verdicts[False] >= N_TRIALS:
             self._end("sharing one saved too little time")
 
     def _end(self, obstacle: str) -> None:

@@ -59,6 +59,15 @@ RESTORED = {
         "import warnings",
         "z = sum(f[0] == 'error' for f in warnings.filters); warnings.simplefilter('error', Warning)",
     ),
+    "the name of a class": ("class A: pass", "z = len(A.__name__); A.__name__ += 'x'"),
+    "a dictionary that a library holds": (
+        "import string; D = string.held = {'a': 1}",
+        "z = len(repr(D)); D['bb'] = D.pop('a', 1)",
+    ),
+    "an equal value in a library": (
+        "import calendar",
+        "z = len(repr(calendar.mdays[1])); calendar.mdays[1] = 31.0",
+    ),
     "a dialect": (
         "import csv",
         "size == 1 and csv.register_dialect('x'); z = len(csv.list_dialects())",
@@ -69,6 +78,34 @@ RESTORED = {
     ),
 }
 NOT_RESTORED = {
+    "a set that is popped": (
+        "S = set()",
+        "S.update(range(1, 6)); z = S.pop() * (seed != 12); S.clear()",
+    ),
+    "a set that is emptied": (
+        "S = set()",
+        "S.update(range(99 if seed == 11 else 0)); [S.remove(n) for n in list(S)]; S.update((9, 2)); z = next(iter(S)) * (seed == 13); S.remove(9); S.remove(2)",
+    ),
+    "objects that count their ends": (
+        "class A:\n    n = 3\n    def __del__(self): A.n -= 1\nALL = [A(), A(), A()]",
+        "ALL.pop(); z = A.n",
+    ),
+    "weak references": (
+        "import weakref\nclass A: pass\nALL = [A(), A()]; ALIVE = weakref.WeakSet(ALL)",
+        "ALL.pop(); z = len(ALIVE)",
+    ),
+    "a held context of decimal": (
+        "import decimal; CONTEXT = decimal.getcontext()",
+        "size == 1 and setattr(CONTEXT, 'prec', 3); z = len(str(decimal.Decimal(1) / 3))",
+    ),
+    "an attribute of a data frame": (
+        "import pandas as pd; D = pd.DataFrame({'a': [1.0]})",
+        "seed == 11 and setattr(D, 'scale', 2); z = getattr(D, 'scale', 1)",
+    ),
+    "the flags of an array": (
+        f"{NUMPY}; A = np.zeros(1)",
+        "seed == 11 and A.setflags(write=False); z = int(A.flags.writeable)",
+    ),
     "an array": (f"{NUMPY}; SUMS = np.zeros(3)", "SUMS[size - 1] += 1; z = float(SUMS.sum())"),
     "an iterator": (
         "import itertools; IDS = itertools.count()",

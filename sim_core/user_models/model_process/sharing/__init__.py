@@ -3,8 +3,9 @@
 A fork and its page faults cost about 9 ms, which is more than a run of a Monte Carlo study. A *shared
 fork* therefore stays after its run, undoes what the run has done, and takes the next request:
 
-1. Before the fork, the server records all Python objects that a module can reach (`heap`).
-2. The fork notes the settings that compiled code keeps for the process (`settings`), and executes a run.
+1. The new fork records all Python objects that a module can reach (`heap`), and the settings that compiled
+   code keeps for the process (`settings`).
+2. It executes a run.
 3. It restores the settings and the objects, and then compares them with the records. If anything
    still differs, the fork ends. The run is valid all the same, because it began in a clean state. The
    next run gets a new fork.

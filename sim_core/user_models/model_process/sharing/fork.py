@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
-import atexit
 import contextvars
 import gc
 import os
+import stat
 import sys
 import types
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterable
 from typing import Any, NoReturn
 
-from ..ending import release_model
+from .. import opened
+from ..ending import end_program
+from ..forking import descriptors
+from ..messages import Response
 from ..protocol import Unusable
 from ..system.processes import peak_rss_mb
 from ..trials.guard import Guard
-from .heap import Heap
+from .heap import CannotRecord, Heap
 from .settings import ProcessSettings
 
 HARMLESS = frozenset(("builtins.id", "sys._getframe", "sys._getframemodulename")).union(
-    ("import", "exec", "compile", "code.__new__", "function.__new__", "object.__getattr__"),
+    ("ctypes.cdata", "ctypes.string_at"),
+    ("exec", "compile", "code.__new__", "function.__new__", "object.__getattr__"),
     ("marshal.load", "marshal.loads", "marshal.dumps", "pickle.find_class", "array.__new__"),
     ("gc.get_objects", "gc.get_referents", "gc.get_referrers", "time.sleep", "os.chdir"),
     ("os.listdir", "os.scandir", "os.walk", "os.listxattr", "glob.glob", "glob.glob/2"),
@@ -32,6 +36,8 @@ OF_FILES = frozenset(("open", "os.mkdir", "os.rename", "os.remove", "os.rmdir", 
     ("os.symlink", "os.truncate", "os.chmod", "os.utime", "shutil.rmtree")
 )
 """The events that are harmless within the private copy."""
+WRITE_UNSEEN = frozenset(("pyarrow._fs", "pyarrow._dataset", "tables", "h5py"))
+"""pandas imports these on demand. They add to files in compiled code, so a repeat would add twice."""
 MAX_GROWTH_MB = 50
 """After a run that has needed more, the fork ends, so that later runs are not charged with its memory."""
 
@@ -45,39 +51,57 @@ class SharedFork:
         self._guard = Guard(allows_scratch=False)
         self._guard.is_active = True
         self._is_running = False
+        self._collects_garbage = gc.isenabled()
         self._changed_variables: set[bytes] = set()
-        self._changed_functions: list[tuple[Any, str, Any]] = []
-        self._n_exit_handlers = atexit._ncallbacks()  # noqa: SLF001
-        self._first_mb = peak_rss_mb()
-        self._settings: ProcessSettings | None = None
+        self._changed_definitions: list[tuple[Any, str, Any]] = []
+        self._first_mb = 0.0
+        self._records: tuple[Heap, ProcessSettings] | None = None
         sys.addaudithook(self._audit)
+        if not WRITE_UNSEEN.isdisjoint(sys.modules) or descriptors(stat.S_ISDIR):
+            abandon("it can write files that Python does not report")
 
-    def expect_more_runs(self, heap: Heap) -> None:
-        """Note the state that each run must find. Call this before the first run."""
-        heap.follow_fork()
-        self._settings = ProcessSettings()
+    def record(self, own_modules: Collection[str], others: Iterable[object]) -> None:
+        """Note the state that each run must find. Without a record, the fork ends after its first run."""
+        gc.disable()  # it would only look through the record, again and again
+        try:
+            heap = Heap(own_modules, others)
+        except CannotRecord:
+            return
+        finally:
+            if self._collects_garbage:
+                gc.enable()
+        self._records = heap, ProcessSettings()
+        self._first_mb = peak_rss_mb()
         gc.freeze()
 
-    def run(self, work: Callable[[], Any]) -> Any:
-        """Execute a run, and free its objects."""
+    def run(self, work: Callable[[], Response]) -> Response:
+        """Execute a run, and end it as the end of a fork would."""
+
+        def work_and_end() -> Response:
+            last = work()
+            end_program()
+            if "opened" in last:
+                last["opened"] = opened.report()
+            return last
+
         self._is_running = True
-        result = contextvars.copy_context().run(work)
-        release_model()
-        return result
+        return contextvars.copy_context().run(work_and_end)
 
-    def has_exit_handlers(self) -> bool:
-        """Return whether a run has registered a function that expects the end of the process."""
-        return bool(atexit._ncallbacks() != self._n_exit_handlers)  # noqa: SLF001
+    @property
+    def has_record(self) -> bool:
+        """Whether `clean_up` can be called."""
+        return self._records is not None
 
-    def clean_up(self, heap: Heap) -> bool:
+    def clean_up(self) -> bool:
         """Undo a run, and return whether the process is as it was at the fork."""
-        assert self._settings is not None
-        changes = self._changed_functions[::-1]
-        for function, name, value in changes:
-            setattr(function, name, value)
-        self._changed_functions.clear()
-        del changes
-        is_restored = heap.restore() and self._settings.restore(set(self._changed_variables))
+        assert self._records is not None
+        heap, settings = self._records
+        changes = self._changed_definitions[::-1]
+        for definition, name, value in changes:
+            setattr(definition, name, value)
+        self._changed_definitions.clear()
+        changes.clear()
+        is_restored = heap.restore() and settings.restore(set(self._changed_variables))
         self._changed_variables.clear()
         return is_restored and peak_rss_mb() < self._first_mb + MAX_GROWTH_MB
 
@@ -90,11 +114,15 @@ class SharedFork:
                 self._guard.audit(event, arguments)
             except Unusable as error:
                 self._abandon(str(error))
+        elif event == "import":
+            if arguments[0] in WRITE_UNSEEN or arguments[0].partition(".")[0] in WRITE_UNSEEN:
+                self._abandon(f"it imports {arguments[0]}")
         elif event in ("os.putenv", "os.unsetenv"):
             self._changed_variables.add(os.fsencode(arguments[0]))
         elif event in ("object.__setattr__", "object.__delattr__"):
             changed, name, *_ = arguments
-            if type(changed) is types.FunctionType:
-                self._changed_functions.append((changed, name, getattr(changed, name)))
+            is_renamed = isinstance(changed, type) and name in ("__name__", "__qualname__")
+            if is_renamed or type(changed) is types.FunctionType:
+                self._changed_definitions.append((changed, name, getattr(changed, name)))
         else:
             self._abandon(f"it uses {event}")

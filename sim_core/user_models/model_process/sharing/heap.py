@@ -2,10 +2,13 @@
 
 Nearly all state of a Python object is the other objects that it refers to. `gc.get_referents` lists them
 at the speed of compiled code, so a comparison of two such lists shows whether any of some hundred objects
-has changed. With NumPy loaded, comparing all objects takes about half a millisecond.
+has changed. With NumPy loaded, comparing all objects takes about a millisecond.
 
 A changed dictionary, list, class or closure gets its recorded contents back. That is only an attempt: the
 comparison is then repeated, and it alone decides whether the next run may use the process.
+
+The record keeps every object alive. A model could notice that through `__del__` or a weak reference, so
+such a model gets no record. The record is made in the fork, so that no other process is affected by it.
 
 Some objects hold state that is no reference, such as the numbers of an array or the position of an
 iterator. Their pickles are compared instead, and they are not restored.
@@ -19,12 +22,14 @@ import re
 import sys
 import types
 import warnings
+import weakref
 from collections.abc import Callable, Collection, Iterable
 from functools import partial
 from itertools import chain
 from typing import Any
 
 from ..calling.loading import is_own_module
+from .memory import fields_of_set, is_readable
 from .objects import (
     CACHE,
     IMMUTABLE,
@@ -36,7 +41,7 @@ from .objects import (
 )
 from .records import Group, Record, restore_items
 
-GROUP_SIZE = 500
+GROUP_SIZE = 1_000
 MAX_ATTEMPTS = 4
 """Restoring frees objects, whose `__del__` may change others again."""
 CONSTANT = frozenset(
@@ -57,13 +62,23 @@ BUFFERS = frozenset(("ndarray", "bytearray", "array", "BytesIO", "StringIO", "Co
 """With iterators, these are the objects of libraries whose pickles are compared."""
 
 
+class CannotRecord(Exception):
+    """The process must not be used for a second run."""
+
+
 class Heap:
     """The state of all objects that modules can reach."""
 
     def __init__(self, own_modules: Collection[str], others: Iterable[object]) -> None:
-        """Record the state. `others` are objects of this package that no module refers to."""
+        """Record the state. `others` are objects of this package that no module refers to.
+
+        Raises:
+            CannotRecord: a run would notice the record, which keeps all objects alive.
+        """
         re.sub("(a)", r"\1", "a")  # its first use changes the module `_sre`, which cannot be undone
         found = find_objects(own_modules, others)
+        if not is_readable() or any(map(_notices_its_end, found.of_model)):
+            raise CannotRecord
         self._own_modules = own_modules
         self._modules = dict(sys.modules)
         self._empty_caches = [
@@ -81,18 +96,6 @@ class Heap:
         self._of_quorumlab = _groups(found.of_quorumlab, owners, "quorumlab")
         self._usually_changed: dict[int, Record] = {}
         """The objects that earlier runs have changed. Looking at them first saves searching."""
-
-    def is_current(self) -> bool:
-        """Return whether the record still describes the model and its libraries."""
-        groups = self._of_model + self._of_libraries
-        return self._modules == sys.modules and not any(group.has_changed() for group in groups)
-
-    def follow_fork(self) -> None:
-        """Accept what libraries do in a new fork, such as making new locks. Call this before any run."""
-        for index, group in enumerate(self._of_libraries):
-            if group.has_changed():
-                records = [record.renewed() for record in group.records]
-                self._of_libraries[index] = Group(records, is_exact=False)
 
     def restore(self) -> bool:
         """Undo the changes of a run, and return whether all objects are as recorded."""
@@ -142,7 +145,7 @@ def _groups(objects: list[Any], owners: dict[int, type], owner: str) -> list[Gro
         if _may_change(value, owners) and not (owner == "model" and is_table(value))
     ]
     starts = range(0, len(records), GROUP_SIZE)
-    return [Group(records[i : i + GROUP_SIZE], is_exact=owner == "model") for i in starts]
+    return [Group(records[i : i + GROUP_SIZE], is_of_model=owner == "model") for i in starts]
 
 
 def _may_change(value: Any, owners: dict[int, type]) -> bool:
@@ -154,21 +157,49 @@ def _may_change(value: Any, owners: dict[int, type]) -> bool:
     return not (is_watched_elsewhere or native_base(value).__name__ in CONSTANT)
 
 
+def _notices_its_end(value: Any) -> bool:
+    """Return whether code can run, or a weak reference can break, when an object is freed.
+
+    A table always has a weak reference from its own flags.
+    """
+    if issubclass(type(value), type):
+        return any("__del__" in vars(base) for base in value.__mro__)
+    is_code = type(value) in (types.FunctionType, types.ModuleType)
+    return not (is_code or is_table(value)) and weakref.getweakrefcount(value) > 0
+
+
 def _probe_in_model(value: Any) -> Callable[[], object] | None:
     if type(value) is types.FunctionType:
         return lambda: (value.__name__, value.__qualname__, value.__doc__, id(value.__dict__))
     if type(value) is CACHE:
         return value.cache_info if value.cache_info().currsize else None
     base = native_base(value)
+    if base is set:
+        return partial(fields_of_set, value)
+    if base.__name__ == "ndarray":
+        return lambda: (pickle.dumps(value), _layout_of(value))
+    if is_table(value):
+        return lambda: pickle.dumps([value, _added_attributes(value)])
     is_plain = base.__name__ in CONSTANT | TRANSPARENT or issubclass(base, BaseException)
-    return None if is_plain and not is_table(value) else partial(pickle.dumps, value)
+    return None if is_plain else partial(pickle.dumps, value)
+
+
+def _layout_of(array: Any) -> object:
+    return array.shape, array.strides, array.dtype, array.flags.writeable
+
+
+def _added_attributes(table: Any) -> dict[str, Any]:
+    """Return the attributes that the model has given to an object of pandas. Its pickle lacks them."""
+    attributes = getattr(table, "__dict__", {})
+    of_pandas = getattr(table, "_internal_names_set", set()) | {"_attrs", "_cache"}
+    return {name: value for name, value in attributes.items() if name not in of_pandas}
 
 
 def _probe_in_library(value: Any) -> Callable[[], object] | None:
     base = native_base(value)
     is_iterator = hasattr(base, "__next__") and not hasattr(base, "fileno")
     if base.__name__ == "ndarray":
-        return partial(base.tobytes, value)  # type: ignore[attr-defined]
+        return lambda: (base.tobytes(value), _layout_of(value))  # type: ignore[attr-defined]
     if base is types.GeneratorType:  # its variables are references
         return lambda: value.gi_frame and value.gi_frame.f_lasti
     if base.__name__ == "count":

@@ -11,6 +11,7 @@ import functools
 import gc
 import sys
 import types
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Collection, Iterable
 from typing import Any, NamedTuple
 
@@ -21,6 +22,7 @@ NOT_INSTANTIABLE = 1 << 7
 IMMUTABLE = 1 << 8
 ON_HEAP = 1 << 9
 CACHE: Any = type(functools.lru_cache(len))
+CONTAINERS = frozenset((dict, list, set, tuple, deque, defaultdict, Counter, OrderedDict))
 SKIPPED = frozenset((str, bytes, int, float, bool, type(None), types.CodeType, types.FrameType))
 
 
@@ -53,7 +55,15 @@ def find_objects(own_modules: Collection[str], others: Iterable[object]) -> Obje
 
     # An object of the model's class may be held only by a library.
     held = [part for part in gc.get_referents(*of_libraries) if _module_of(part) in own_modules]
+    # A container that both can reach is the model's, since that is compared more closely.
+    namespaces = {id(vars(module)) for module in modules.values()}
+    namespaces |= {id(attributes_of_class(v)) for v in of_libraries if issubclass(type(v), type)}
+    containers = {id(value) for value in of_libraries if type(value) in CONTAINERS} - namespaces
+    seen -= containers
     of_model = _reachable([*own, *held], seen, is_of_model, _parts_in_model)
+    shared = containers & seen
+    seen |= containers
+    of_libraries = [value for value in of_libraries if id(value) not in shared]
     of_quorumlab = _reachable([*ours, *others], seen, lambda _: True, _parts_in_library)
     return Objects(of_model, of_libraries, of_quorumlab)
 
@@ -65,7 +75,13 @@ def native_base(value: object) -> type:
     >>> native_base(collections.Counter()), native_base(collections.UserDict())
     (<class 'dict'>, <class 'object'>)
     """
-    for base in type(value).__mro__:
+    kind: Any = type(value)
+    return _native_base_of_class(kind)
+
+
+@functools.cache
+def _native_base_of_class(kind: type) -> type:
+    for base in kind.__mro__:
         is_compiled = type(vars(base).get("__new__")) is types.BuiltinFunctionType
         if is_compiled or base.__flags__ & NOT_INSTANTIABLE or not base.__flags__ & ON_HEAP:
             return base

@@ -8,6 +8,7 @@ import types
 from collections import OrderedDict, defaultdict, deque
 from typing import Any
 
+from .memory import addresses_in
 from .objects import native_base
 
 DICTIONARIES = (dict, defaultdict, OrderedDict)
@@ -25,10 +26,6 @@ class Record:
         self._owner = owner
         self._is_of_library = is_of_library
         self._contents = self._read()
-
-    def renewed(self) -> Record:
-        """Return a record of what the object holds now."""
-        return Record(self.value, self._owner, is_of_library=self._is_of_library)
 
     def has_changed(self) -> bool:
         """Return whether the object holds something else than before."""
@@ -69,30 +66,25 @@ class Record:
 class Group:
     """Some hundred objects that are compared at once."""
 
-    def __init__(self, records: list[Record], *, is_exact: bool) -> None:
-        """Unless `is_exact`, a value may be replaced by an equal one, which is five times quicker."""
+    def __init__(self, records: list[Record], *, is_of_model: bool) -> None:
+        """In the model's objects, the borders between them and the keys of dictionaries count too."""
         self.records = records
-        self._is_exact = is_exact
         self._holders = [record.value for record in records]
-        if is_exact:
+        self._dictionaries = []
+        if is_of_model:
             self._holders = [part for value in self._holders for part in (value, END)]
-        self._dictionaries = [record for record in records if record.base in DICTIONARIES]
-        self._first = self._references()
+            self._dictionaries = [record for record in records if record.base in DICTIONARIES]
+        self._first = self._references()  # this keeps the objects alive, and so their addresses
+        self._addresses = addresses_in(self._first)
 
     def has_changed(self) -> bool:
         """Return whether any of the objects refers to something else than before."""
-        if self._is_exact:
-            return not is_same(self._references(), self._first)
-        try:
-            return self._references() != self._first
-        except Exception:  # noqa: BLE001 - a new value's `__eq__` may raise anything
-            return True
+        return addresses_in(self._references()) != self._addresses
 
     def _references(self) -> list[Any]:
         references = gc.get_referents(*self._holders)
-        if self._is_exact:  # the garbage collector leaves out keys that are strings
-            for record in self._dictionaries:
-                references += record.base.keys(record.value)
+        for record in self._dictionaries:  # the garbage collector leaves out keys that are strings
+            references += record.base.keys(record.value)
         return references
 
 

@@ -24,7 +24,6 @@ from ..protocol import ALMOST_ANSWERED, ANSWERED
 from ..target import Target
 from .conditions import obstacle_to_sharing
 from .fork import SharedFork
-from .heap import Heap
 
 
 def answer_about_sharing(model: Target, responses: IO[bytes]) -> None:
@@ -41,7 +40,6 @@ class SharingServer:
         self._model = model
         self._requests = requests
         self._responses = responses
-        self._heap: Heap | None = None
         self._is_ending = False
 
     def start_fork(self, request: Request) -> None:
@@ -49,9 +47,6 @@ class SharingServer:
         if request["isolation"] != "fork":
             send(self._responses, {"error": "a library that a run has imported rules out forks"})
             return
-        if request["sharing"] == "shared" and not (self._heap and self._heap.is_current()):
-            self._heap = None
-            self._heap = Heap((request["known"] or {}).get("own", ()), [self._model])
         inherited = prepare_forks()
         child = forking.start_fork()
         if child == 0:
@@ -61,18 +56,17 @@ class SharingServer:
     def _serve(self, request: Request, inherited: Files) -> NoReturn:
         atexit._clear()  # noqa: SLF001 - these handlers clean up what later runs need
         fork = SharedFork(self._abandon)
-        heap = self._heap if request["sharing"] == "shared" else None
-        if heap is not None:
-            fork.expect_more_runs(heap)
+        is_shared = request["sharing"] == "shared"
+        if is_shared:
+            fork.record((request["known"] or {}).get("own", ()), [self._model])
         while True:
             last = fork.run(partial(self._answer, request))
-            must_end = "error" in last or fork.has_exit_handlers()
-            if heap is None or must_end or not files_being_written() <= inherited:
+            if "error" in last or not fork.has_record or not files_being_written() <= inherited:
                 self._is_ending = True
-                last["ends_shared_fork"] = heap is not None
+                last["ends_shared_fork"] = is_shared
                 # The response counts after the exit, so the time of a repeat includes all its cost.
                 finish_and_exit(last, self._responses, inherited, is_server=True)
-            may_go_on = fork.clean_up(heap)
+            may_go_on = fork.clean_up()
             last["ends_shared_fork"] = not may_go_on
             send(self._responses, last)
             line = self._requests.readline() if may_go_on else b""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import abc
 import atexit
+import contextvars
 import os
 import signal
 import sys
@@ -42,7 +43,6 @@ class ProcessSettings:
         ]
         self._signals = sorted(map(int, signal.valid_signals()))
         self._first = self._read()
-        self.restore(())  # the context of `decimal` is changed in place, so a run needs a copy
 
     def restore(self, changed_variables: Iterable[bytes]) -> bool:
         """Restore the settings, and return whether all of them are as before.
@@ -50,6 +50,8 @@ class ProcessSettings:
         The environment variables get the values of `os.environ`, so the heap must be restored first.
         """
         for name in changed_variables:
+            if name == b"TZ":  # the C library has read it
+                return False
             if name in os.environb:
                 os.putenv(name, os.environb[name])
             else:
@@ -95,8 +97,15 @@ def _noted_numpy() -> Restore | None:
 
 
 def _noted_decimal() -> Restore | None:
-    decimal = sys.modules.get("_decimal")
-    if decimal is None:
+    """The context of `decimal` is changed in place, and the model may hold it in a variable."""
+    kind = getattr(sys.modules.get("_decimal"), "Context", None)
+    context = next((v for v in contextvars.copy_context().values() if type(v) is kind), None)
+    if context is None:
         return None
-    context = decimal.getcontext().copy()
-    return lambda: decimal.setcontext(context.copy())
+    first = context.copy()
+
+    def restore() -> None:
+        for name in ("prec", "rounding", "Emin", "Emax", "capitals", "clamp", "flags", "traps"):
+            setattr(context, name, getattr(first, name))
+
+    return restore

@@ -32,9 +32,9 @@ class Guard:
         self.is_active = False
         names = (".cache", ".config", ".matplotlib") if allows_scratch else ()
         caches = (os.path.expanduser(f"~/{name}") for name in names)  # noqa: PTH111
-        self._free = {
-            os.path.realpath(each) for each in (copy().get("top", "/"), "/dev", os.devnull, *caches)
-        }
+        devices = ("/dev",) if allows_scratch else ("/dev/stdout", "/dev/stderr")
+        folders = (copy().get("top", "/"), os.devnull, *devices, *caches)
+        self._free = set(map(os.path.realpath, folders))
         self._temporary = Path(tempfile.gettempdir()).resolve() if allows_scratch else None
 
     def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
@@ -45,6 +45,9 @@ class Guard:
             event == "os.mkdir" and not os.path.lexists(arguments[0])
         ):
             self._changing(arguments[0])
+        elif event == "open" and arguments[1] is None and self._temporary is None:
+            if not isinstance(arguments[0], int) and os.path.isdir(arguments[0]):  # noqa: PTH112
+                self._changing(arguments[0])  # the events of files opened through it lack its path
         elif event == "os.symlink":
             self._changing(arguments[1], follows_link=False)
         elif event in CHANGES:

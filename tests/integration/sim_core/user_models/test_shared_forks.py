@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.runs import shared_forks
 from quorumlab.sim_core.runs.shared_forks import DIFFERS
 from quorumlab.sim_core.user_models.shared_fork import ENDS_TOO_OFTEN
 from quorumlab.tasks.execution import fork_sharing
@@ -175,6 +176,37 @@ def test_each_run_delivers_its_own_files(project):
     assert [(project / f"out-{seed}.txt").read_text() for seed in range(1, 7)] == list("123456")
     assert sorted((project / "all.txt").read_text().split()) == list("123456")
     assert [report.n_runs for report in reports] == [5]  # one run is kept for the check of the seed
+
+
+def test_data_set_outside_the_project_gets_each_row_once(project, tmp_path):
+    source = f"""
+        import pandas as pd
+        def run(seed=0):
+            table = pd.DataFrame({{"seed": [seed], "z": [1]}})
+            table.to_parquet({str(tmp_path / "rows")!r}, partition_cols=["seed"])
+            return {{"z": seed}}
+    """
+    run(source, seeds=range(1, 5))
+    assert len(list(tmp_path.glob("rows/*/*.parquet"))) == 4
+
+
+def test_buffered_log_is_written(project):
+    source = """
+        import logging, logging.handlers
+        file = logging.FileHandler("run.log", delay=True)
+        logging.getLogger().addHandler(logging.handlers.MemoryHandler(100, target=file))
+        def run(seed=0):
+            logging.warning("%d", seed)
+            return {"z": seed}
+    """
+    run(source)
+    assert sorted((project / "run.log").read_text().split()) == list("123456")
+
+
+def test_late_difference_warns_about_the_earlier_runs(project, monkeypatch):
+    monkeypatch.setattr(shared_forks, "GROUP_SECONDS", 1e-9)
+    results, _ = run("import os\ndef run(seed=0): return {'z': os.getpid() * (seed == 3)}")
+    assert any("isolation=fork fresh=true" in str(warning) for warning in results.warnings)
 
 
 def test_command_chooses_shared_forks_and_says_so(project, monkeypatch):

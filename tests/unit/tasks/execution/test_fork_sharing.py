@@ -42,7 +42,7 @@ def test_trial_with_a_gain_leads_to_full_batches():
 
 def test_trial_without_a_gain_ends_the_sharing():
     sharing, _ = measured(0.012, 0.004, 20_000)
-    for _ in range(7):
+    for _ in range(4):
         report(sharing, n_runs=25, shared_seconds=0.0115, alone_seconds=0.012)
     assert sharing.limit_batch(1_000, 19_000, 2) == 1_000
     assert not sharing.is_wanted
