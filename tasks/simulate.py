@@ -353,8 +353,7 @@ class _Dispatcher:
             return waiting.take_check(witness), kind
         n_workers = _n_workers(adaptation.in_flight)
         max_seconds = self._executor.max_batch_seconds
-        max_runs = self.fork_sharing.limit_batch(adaptation.batch_runs, len(waiting), n_workers)
-        return waiting.take(n_workers, max_runs, max_seconds, kind=kind), kind
+        return waiting.take(n_workers, adaptation.batch_runs, max_seconds, kind=kind), kind
 
     def _announce(self, batch: Batch) -> None:
         for spec in batch.specs:

@@ -16,7 +16,7 @@ seed_type: null # int, int31, numpy, random or random_state; null: as annotated,
 further_seeds: null # other parameters that each get a seed; null: those with a usual name
 stop_when: null # done, not running or never; null: not running, if that is a boolean
 check_seed: true # check the results by repeating one run with a plain script, and with the model's own run()
-isolation: null # fork, reimport, process or none; null: the fastest that is safe
+isolation: null # fork, shared, reimport, process or none; null: the fastest that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true
 inputs: [] # further files or patterns that results depend on
 ignore: [] # files that results do not depend on, as in .gitignore

@@ -10,7 +10,12 @@ from quorumlab.sim_core.model_interface.capabilities import Capability
 class SharedForks(Capability):
     """The model follows `ExecutionOptions.sharing`. Such a run must fail before it has a lasting effect."""
 
-    def obstacle_to_sharing(self, settings: Any) -> str | None:
-        """Return why runs cannot share a fork, None if they can, or "" if they have no forks at all."""
+    def wants_sharing(self, settings: Any) -> bool:
+        """Return whether the user has asked for shared forks."""
         del settings
-        return ""
+        return False
+
+    def obstacle_to_sharing(self, settings: Any) -> str | None:
+        """Return why runs cannot share a fork, or None if they can."""
+        del settings
+        return None

@@ -1,8 +1,8 @@
 """Simulate short runs in one fork, and check them before they are stored.
 
-A fork for each run can take longer than the run. So the model's process can restore a fork after a run,
-and use it again (`user_models/model_process/sharing`). The driver decides whether that is worth it
-(`tasks/execution/fork_sharing.py`). This module is the worker's part. It forms *groups* of runs:
+A fork for each run can take longer than the run. With `isolation=shared`, the model's process restores a
+fork after a run, and uses it again (`user_models/model_process/sharing`). The driver says for how long that
+is tried (`tasks/execution/fork_sharing.py`). This module is the worker's part. It forms *groups* of runs:
 
 1. It simulates runs in the shared fork for up to `GROUP_SECONDS`, and holds back their segments.
 2. It repeats the last of them in a new fork. That finds state in compiled code, which the fork cannot see.
@@ -67,26 +67,28 @@ def simulate_sharing(
     again: list[RunSpec] = []
     while obstacle is None:
         held, failed = _simulate_group(waiting, advance)
+        if not held and not failed:
+            return
         report = _check(held, advance) if held else SharingReport()
         if report.obstacle is not None:
             obstacle = report.obstacle
             again = [spec for spec, _ in held] + failed
             break
-        yield from _with_report((item for _, items in held for item in items), report)
-        for spec in failed:
-            yield from advance(spec, "")
+        checked = (item for _, items in held for item in items)
+        alone = (item for spec in failed for item in advance(spec, ""))
+        yield from _with_report(chain(checked, alone), report)
         obstacle = _obstacle_to(specs[0])
-        if not held or (failed and len(held) < MIN_RUNS_PER_FAILURE):
+        if failed and len(held) < MIN_RUNS_PER_FAILURE:
             break
     rest = (item for spec in chain(again, waiting) for item in advance(spec, ""))
-    yield from _with_report(rest, SharingReport(obstacle=obstacle))
+    yield from rest if obstacle is None else _with_report(rest, SharingReport(obstacle=obstacle))
 
 
 def _obstacle_to(spec: RunSpec) -> str | None:
     try:
         return SharedForks.of(spec.model).obstacle_to_sharing(spec.config)
-    except QuorumlabError:  # the model cannot be loaded, which each run reports
-        return ""
+    except QuorumlabError:  # each run then reports why
+        return "the model cannot be loaded"
 
 
 def _simulate_group(waiting: Iterator[RunSpec], advance: Advance) -> tuple[Group, list[RunSpec]]:
@@ -127,10 +129,7 @@ def _check(held: Group, advance: Advance) -> SharingReport:
         return SharingReport(obstacle=NOT_REPEATED)
     if _results_of(repeated) != _results_of(items):
         return SharingReport(obstacle=DIFFERS)
-    share_of_start = _seconds_of(held[0][1]) / GROUP_SECONDS  # the first run prepares the fork
-    return SharingReport(
-        len(held), _seconds_of(items) * (1 + share_of_start), _seconds_of(repeated)
-    )
+    return SharingReport(len(held))
 
 
 def _results_of(items: Sequence[Any]) -> list[object]:
@@ -154,11 +153,6 @@ def _with_report(items: Iterable[Any], report: SharingReport) -> Iterator[Any]:
 
 def _segments(items: Sequence[Any]) -> list[Segment]:
     return [item for item in items if isinstance(item, Segment)]
-
-
-def _seconds_of(items: Sequence[Any]) -> float:
-    used = [segment.resources for segment in _segments(items)]
-    return sum(part.wall_seconds - part.start_seconds for part in used)
 
 
 def _size_of(item: Any) -> int:

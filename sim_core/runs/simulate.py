@@ -84,7 +84,7 @@ class RunSpec:
     is_repeat: bool = False
     """See `ExecutionOptions.is_repeat`."""
     may_share_fork: bool = False
-    """Whether the driver expects a gain from `shared_forks`."""
+    """Whether the worker is to try `shared_forks`."""
 
     def resolved(self) -> RunSpec:
         """Return the run with its drawn values among its settings."""
@@ -114,10 +114,6 @@ class SharingReport:
 
     n_runs: int = 0
     """The runs that are stored from the shared fork."""
-    shared_seconds: float = 0.0
-    """The time of the last of them, with its share of the time that a shared fork needs to start."""
-    alone_seconds: float = 0.0
-    """The time of the same run in a fork of its own."""
     obstacle: str | None = None
     """Why no further runs may share a fork. See `SharedForks.obstacle_to_sharing`."""
 

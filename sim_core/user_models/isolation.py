@@ -4,8 +4,8 @@ No run may see what an earlier one has left in global variables. A new interpret
 that, but imports the model again, which takes seconds with Mesa. There are two quicker ways:
 
 - `fork`, the default on Linux. A fork of the imported model is as clean as a new interpreter. But it loses
-  the threads of its parent, and shares its sockets and locks. Many short runs may use one fork in turn
-  (`runs/shared_forks.py`), unless the user has set `isolation=fork`.
+  the threads of its parent, and shares its sockets and locks. With the setting `shared`, short runs
+  use one fork in turn (`runs/shared_forks.py`), and all else is as by default.
 - `reimport`, the default on Windows and macOS. The libraries stay loaded, and the model's own modules are
   imported again (`model_process/reimport.py`). `library_check.py` makes sure that this changes no result.
 
@@ -34,6 +34,11 @@ from collections.abc import Callable
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.machine.operating_system import can_fork
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request
+
+
+def forced_by(setting: str | None) -> str | None:
+    """Return the isolation that a setting forces on every request, or None if quorumlab chooses."""
+    return None if setting == "shared" else setting
 
 
 def uses_forks(setting: str | None) -> bool:

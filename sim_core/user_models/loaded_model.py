@@ -36,7 +36,7 @@ from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONM
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.editing import EditedFiles
-from quorumlab.sim_core.user_models.isolation import Isolation
+from quorumlab.sim_core.user_models.isolation import Isolation, forced_by
 from quorumlab.sim_core.user_models.library_check import LibraryCheck, Numbers
 from quorumlab.sim_core.user_models.model_process.calling.head_start import HEAD_START
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
@@ -106,7 +106,7 @@ class LoadedModel:
         self.shared_fork = SharedFork()
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
         """Settings of earlier releases with their bindings; see `with_binding`."""
-        self._isolation = self._setting = settings.isolation
+        self._isolation = self._setting = forced_by(settings.isolation)
         self._edited: dict[tuple[Any, ...], EditedFiles] = {}
         self._signatures: dict[tuple[Any, ...], dict[str, Any]] = {}
         self._for_import: dict[str, bytes] = {}
@@ -194,9 +194,8 @@ class LoadedModel:
         process = self.answering
         is_python = request["binding"]["kind"] not in ("command", "program")
         is_shared = self.last_isolation == "reimport"
-        is_chosen = (
-            request["isolation"] or "sharing" in request
-        )  # the engine tries the latter again
+        # After a crash in a shared fork, the engine tries the run again.
+        is_chosen = request["isolation"] or "sharing" in request
         is_default_fork = is_python and not is_chosen and self.last_isolation == "fork"
         is_second_try = self.isolation.begin_request()
         numbers = Numbers(has_steps=not request.get("resume"))

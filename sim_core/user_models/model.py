@@ -323,15 +323,18 @@ class External(
         (replicate,) = replicates
         return ExternalRun(settings, replicate, options)
 
+    def wants_sharing(self, settings: ExternalSettings) -> bool:
+        """Return whether the user has asked for shared forks."""
+        return settings.isolation == "shared"
+
     def obstacle_to_sharing(self, settings: ExternalSettings) -> str | None:
-        """Return why runs cannot share a fork, None if they can, or "" if they have no forks at all."""
+        """Return why runs cannot share a fork, or None if they can."""
+        if settings.binding is None or not settings.binding.is_python:
+            return "the model is another program"
         loaded = loaded_model_of(settings)
-        is_python = settings.binding is not None and settings.binding.is_python
-        if settings.isolation or not is_python:
-            return ""
         process = loaded.process()
         if not loaded.isolation.gives_forks(process.description):
-            return ""
+            return "runs get no forks here"
         return loaded.shared_fork.obstacle(process)
 
     def rehearsal_notes(

@@ -26,6 +26,7 @@ from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.user_models.binding import FURTHER_PLACES, Binding
 from quorumlab.sim_core.user_models.editing import value_at
 from quorumlab.sim_core.user_models.intervention import STEP, values_of
+from quorumlab.sim_core.user_models.isolation import forced_by
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
@@ -130,7 +131,7 @@ def prepared_request(
         "replicate": replicate.number,
         "steps": settings.simulation.steps,
         "collect": vars(settings.collect),
-        "isolation": settings.isolation,
+        "isolation": forced_by(settings.isolation),
         "saves": False,
         "checkpoint_every": None,
         "resume": None,

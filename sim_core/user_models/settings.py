@@ -162,12 +162,12 @@ class ExternalSettings(ModelSettings):
     """Whether quorumlab checks the numbers of one run by repeating that run with a plain script,
     and with the model's own `run()`."""
     collect: CollectSection = CollectSection()
-    isolation: Literal["fork", "process", "none", "reimport"] | None = None
-    """Where a run starts: in a `fork` of the process that has imported the model, in a new
-    interpreter (`process`), in that process with the model's own modules imported again (`reimport`),
-    or in the same process as earlier runs (`none`). The default is `fork` on Linux, and `reimport` on
-    Windows and macOS. It is `process` if these would not give the same results. Unless you set `fork`,
-    many short runs may use one fork in turn."""
+    isolation: Literal["fork", "process", "none", "reimport", "shared"] | None = None
+    """Where a run starts: in a `fork` of the process that has imported the model, in a fork that short
+    runs use in turn (`shared`), in a new interpreter (`process`), in that process with the model's own
+    modules imported again (`reimport`), or in the same process as earlier runs (`none`). The default
+    is `fork` on Linux, and `reimport` on Windows and macOS. It is `process` if these would not give
+    the same results."""
     checkpoints: bool | None = None
     """Whether quorumlab saves runs while they execute, so that they can resume. The default is true
     for a class with `step()`."""

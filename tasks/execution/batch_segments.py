@@ -121,7 +121,6 @@ class BatchSegments:
         resources = segment.resources
         self._session.telemetry.segment(trace, segment, spec)
         self._context.isolation.add(resources)
-        self._context.fork_sharing.add(resources)
         n_steps = segment.next_step - segment.first_step
         if n_steps and not segment.shared:
             self._context.pace.add(
@@ -130,7 +129,7 @@ class BatchSegments:
         if segment.is_last:
             self._context.workload.end(spec, self._index, is_finished=True)
             segment = self._with_refusal_warnings(segment, spec)
-            if warning := self._context.fork_sharing.warning_for(resources):
+            if resources.sharing and (warning := self._context.fork_sharing.add(resources.sharing)):
                 warnings = [*segment.details.get("warnings", ()), warning.to_json()]
                 segment = replace(segment, details={**segment.details, "warnings": warnings})
         self._commit(segment, spec)

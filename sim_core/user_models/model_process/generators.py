@@ -154,7 +154,9 @@ def state_of(name: str) -> str:
     if name == SYMPY:  # `solve` and `simplify` draw too, which does not make a model random
         return ""
     state = GENERATORS[name].get_state(sys.modules[name])
-    if name == "numpy.random":  # the text of a long array leaves values out
+    if name == "numpy.random" and isinstance(
+        state, tuple
+    ):  # a long array's string leaves values out
         state = state[1].tobytes(), list(state[2:])
     elif name == "torch":
         state = state.tolist()

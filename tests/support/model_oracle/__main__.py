@@ -11,7 +11,6 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.commands.library_caches import install_caches
-from tests.support.model_oracle.leftovers import SHARED
 from tests.support.model_oracle.stories import PARTS, try_model
 from tests.support.model_oracle.through_quorumlab import ISOLATION
 
@@ -38,9 +37,7 @@ def main():
     parser.add_argument("--only", choices=PARTS, help="leave out the other parts")
     parser.add_argument("--isolation", choices=("fork", "reimport", "process", "shared"))
     options = parser.parse_args()
-    if options.isolation == "shared":
-        os.environ[SHARED] = "1"
-    elif options.isolation:
+    if options.isolation:
         os.environ[ISOLATION] = options.isolation
     seeds = range(options.first_seed, options.first_seed + options.count)
     broken, reached, n_failed, seconds = defaultdict(list), Counter(), 0, 0.0

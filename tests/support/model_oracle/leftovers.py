@@ -122,7 +122,6 @@ IN_A_LIBRARY = {
 HABITS = IN_THE_MODEL | IN_A_LIBRARY
 ALL_HABITS = HABITS | RESTORED | NOT_RESTORED
 """Shared forks must cope with these too."""
-SHARED = "ORACLE_SHARES_FORKS"
 SHAPES = {
     "function": (
         "def run(size=1, seed=0):\n    {lines}\n    return {{'z': z, 'y': size * random.Random(seed).random()}}",
@@ -216,10 +215,11 @@ def wrong_runs(case, folder, isolation="reimport"):
 def differences(seed, folder):
     """Yield how the runs of a seed's model differ from those by hand."""
     from tests.support.model_oracle.judging import Difference
+    from tests.support.model_oracle.through_quorumlab import ISOLATION
 
-    is_shared = SHARED in os.environ
+    is_shared = os.environ.get(ISOLATION) == "shared"
     case = Case.of(seed, ALL_HABITS if is_shared else HABITS)
-    if wrong := wrong_runs(case, folder, "null" if is_shared else "reimport")[0]:
+    if wrong := wrong_runs(case, folder, "shared" if is_shared else "reimport")[0]:
         yield Difference("an earlier run shows", f"{case}: {wrong}")
 
 

@@ -1,15 +1,13 @@
-"""Force shared forks on, and generate models that would leave something behind in them.
+"""Make small experiments share forks, and generate models that would leave something behind in them.
 
-quorumlab shares a fork only in large experiments. `forced_sharing` makes it do so with a handful of runs,
-wherever the model's libraries allow it. Several habits below change something at one point or seed, and
+A small experiment has batches of one run, which share nothing. `in_one_batch` joins them.
+Several habits below change something at one point or seed, and
 change it back at another, so that neither the last run nor the last state would show it.
 """
 
-import threading
 from contextlib import contextmanager
 from unittest.mock import patch
 
-from quorumlab.sim_core.runs.simulate import SharingReport
 from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.schedule import Schedule
 
@@ -78,6 +76,14 @@ RESTORED = {
     ),
 }
 NOT_RESTORED = {
+    "a class in a cache": (
+        "import typing\nclass A: pass",
+        "typing.Optional[type('B', (A,), {})]; z = len(A.__subclasses__()) * (seed == 13)",
+    ),
+    "an equal object in an array": (
+        f"{NUMPY}\nclass A: pass\nALL = np.array([A()]); FIRST = ALL[0]",
+        "z = int(ALL[0] is FIRST) * (seed == 13); ALL[0] = A()",
+    ),
     "a set that is popped": (
         "S = set()",
         "S.update(range(1, 6)); z = S.pop() * (seed != 12); S.clear()",
@@ -150,10 +156,9 @@ NOT_RESTORED = {
 
 
 @contextmanager
-def forced_sharing():
-    """Put all waiting runs into one batch that shares a fork. Yield the workers' reports."""
+def in_one_batch():
+    """Put all waiting runs into one batch. Yield the workers' reports."""
     reports = []
-    lock = threading.Lock()
     take = Schedule.take
     add = ForkSharing.add
 
@@ -163,15 +168,9 @@ def forced_sharing():
             batch.specs = [*batch.specs, *take(schedule, *arguments, kind=kind).specs]
         return batch
 
-    def note(sharing, used):
-        with lock:
-            if used.sharing not in (None, SharingReport()):
-                reports.append(used.sharing)
-        add(sharing, used)
+    def note(sharing, report):
+        reports.append(report)
+        return add(sharing, report)
 
-    with (
-        patch.object(Schedule, "take", take_all),
-        patch.object(ForkSharing, "add", note),
-        patch.object(ForkSharing, "is_wanted", new=True),
-    ):
+    with patch.object(Schedule, "take", take_all), patch.object(ForkSharing, "add", note):
         yield reports

@@ -27,9 +27,9 @@ from tests.support.model_oracle.collecting import ONE_IN, collecting_differences
 from tests.support.model_oracle.judging import Difference, judge_end, judge_unchanged
 from tests.support.model_oracle.parts import EDITED
 from tests.support.model_oracle.projects import build
-from tests.support.model_oracle.sharing import forced_sharing
+from tests.support.model_oracle.sharing import in_one_batch
 from tests.support.model_oracle.sources import sources
-from tests.support.model_oracle.through_quorumlab import Commands
+from tests.support.model_oracle.through_quorumlab import ISOLATION, Commands
 
 PARTS = ("stories", "interventions", "seeds", "views", "leftovers")
 """Without the stories, the others are drawn for every seed."""
@@ -58,7 +58,7 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
     began = time.monotonic()
     folder = Path(tempfile.mkdtemp(prefix=f"{seed}-", dir=parent)).resolve()
     story = Story(compose(seed), folder)
-    sharing = forced_sharing() if leftovers.SHARED in os.environ else nullcontext([])
+    sharing = in_one_batch() if os.environ.get(ISOLATION) == "shared" else nullcontext([])
     with own_environment(), sharing as reports:
         try:
             differences = list(story.tell()) if "stories" in parts else []

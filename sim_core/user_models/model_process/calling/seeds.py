@@ -182,6 +182,8 @@ class Seeds:
         if numpy is None:
             return True
         now = numpy.get_state()
+        if not isinstance(now, tuple):  # the model has set another bit generator
+            return False
         first = numpy.RandomState(self._seed).get_state()
         return bool((now[1] == first[1]).all()) and now[2:] == first[2:]
 

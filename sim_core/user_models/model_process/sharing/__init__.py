@@ -20,6 +20,9 @@ covers all of them after every run, so it also finds a change at only one point 
 Compiled code can keep state that no comparison sees. So only models with known libraries share a fork
 (`conditions`), and the worker repeats some runs in new forks (`sim_core/runs/shared_forks.py`).
 
+Two things remain that neither finds: what uninitialised memory holds, and when garbage is collected. That
+is why the user has to ask for sharing, with `isolation=shared`.
+
 A run in a shared fork must be harmless to repeat. If it is about to change a file outside its private
 copy, or to start a program or a thread, it is abandoned before that happens (`fork`). The worker then
 executes it in a fork of its own.

@@ -9,6 +9,7 @@ from ..libraries import copy, is_library, is_well_known, version_of_library
 WITH_HIDDEN_STATE = frozenset(("numba", "sklearn", "statsmodels", "sympy")).union(
     ("codecs", "ctypes", "curses", "faulthandler", "mmap", "multiprocessing", "readline"),
     ("resource", "socket", "sqlite3", "ssl", "syslog", "tkinter", "tracemalloc", "turtle"),
+    ("dbm", "shelve"),
 )
 """The well-known libraries and parts of Python whose state `settings` does not read."""
 FIRST_SCIPY = (1, 17)

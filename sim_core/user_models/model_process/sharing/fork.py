@@ -36,8 +36,8 @@ OF_FILES = frozenset(("open", "os.mkdir", "os.rename", "os.remove", "os.rmdir", 
     ("os.symlink", "os.truncate", "os.chmod", "os.utime", "shutil.rmtree")
 )
 """The events that are harmless within the private copy."""
-WRITE_UNSEEN = frozenset(("pyarrow._fs", "pyarrow._dataset", "tables", "h5py"))
-"""pandas imports these on demand. They add to files in compiled code, so a repeat would add twice."""
+WRITE_UNSEEN = frozenset(("pyarrow._fs", "pyarrow._dataset", "tables", "h5py", "_dbm", "_gdbm"))
+"""pandas and `shelve` import these on demand. They add to files in compiled code, so a repeat would add twice."""
 MAX_GROWTH_MB = 50
 """After a run that has needed more, the fork ends, so that later runs are not charged with its memory."""
 

@@ -91,6 +91,12 @@ class Heap:
         self._probed = self._probe()
         classes = [value for value in chain(*found) if issubclass(type(value), type)]
         owners = {id(attributes_of_class(kind)): kind for kind in classes}
+        # A cache that keeps a class of an earlier run alive would show among the subclasses.
+        own = {id(value) for value in found.of_model}
+        self._bases = [
+            kind for kind in classes if id(kind) in own or "mesa" in str(kind.__module__)
+        ]
+        self._subclasses = self._find_subclasses()
         self._of_model = _groups(found.of_model, owners, "model")
         self._of_libraries = _groups(found.of_libraries, owners, "libraries")
         self._of_quorumlab = _groups(found.of_quorumlab, owners, "quorumlab")
@@ -114,6 +120,8 @@ class Heap:
             gc.collect()
             suspects = [record for g in groups if g.has_changed() for record in g.records]
             if not suspects:
+                if self._find_subclasses() != self._subclasses:
+                    return False
                 return self._probed is not None and self._probe() == self._probed
         return False
 
@@ -127,6 +135,9 @@ class Heap:
                 return False
         restore_items(sys.modules, self._modules)
         return True
+
+    def _find_subclasses(self) -> list[list[int]]:
+        return [list(map(id, type.__subclasses__(kind))) for kind in self._bases]
 
     def _probe(self) -> list[object] | None:
         """Return the state that is no reference, or None if some of it cannot be read."""
@@ -177,7 +188,10 @@ def _probe_in_model(value: Any) -> Callable[[], object] | None:
     if base is set:
         return partial(fields_of_set, value)
     if base.__name__ == "ndarray":
-        return lambda: (pickle.dumps(value), _layout_of(value))
+        read = partial(pickle.dumps, value)
+        if value.dtype.kind == "O":  # its bytes are the addresses of its objects
+            read = partial(base.tobytes, value)  # type: ignore[attr-defined]
+        return lambda: (read(), _layout_of(value))
     if is_table(value):
         return lambda: pickle.dumps([value, _added_attributes(value)])
     is_plain = base.__name__ in CONSTANT | TRANSPARENT or issubclass(base, BaseException)

@@ -118,6 +118,8 @@ def _reachable(
 
 
 def _parts_in_model(value: Any) -> list[Any]:
+    if native_base(value).__name__ == "ndarray" and value.dtype.kind == "O":
+        return list(value.flat)  # the garbage collector does not know them
     return [] if is_table(value) else _parts(value)
 
 

@@ -65,7 +65,8 @@ class Guard:
         if path.parent == self._temporary and not os.path.lexists(path):  # as `tempfile` makes them
             self._free.add(str(path))
         is_free = any(map(path.is_relative_to, self._free)) or "__pycache__" in path.parts
-        if is_own_file(str(path)) and not is_free and path != self._temporary:
+        is_protected = self._temporary is None or is_own_file(str(path))
+        if is_protected and not is_free and path != self._temporary:
             raise Unusable(f"it would change {path}")
 
 

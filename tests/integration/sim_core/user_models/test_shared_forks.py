@@ -1,18 +1,19 @@
 """Short runs share a fork, and give what a new interpreter gives."""
 
+import re
 import textwrap
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 import quorumlab
 from quorumlab.sim_core.runs import shared_forks
 from quorumlab.sim_core.runs.shared_forks import DIFFERS
 from quorumlab.sim_core.user_models.shared_fork import ENDS_TOO_OFTEN
-from quorumlab.tasks.execution import fork_sharing
 from tests.support.commands.inline import call
 from tests.support.model_oracle.leftovers import QUICK, Case, wrong_runs
-from tests.support.model_oracle.sharing import NOT_RESTORED, RESTORED, forced_sharing
+from tests.support.model_oracle.sharing import NOT_RESTORED, RESTORED, in_one_batch
 
 SEEDS = (11, 13, 12)
 
@@ -36,10 +37,10 @@ def combined(habits, folder):
 def run(source, *overrides, seeds=range(1, 7)):
     """Run a model with shared forks. Return its runs by seed, and the workers' reports."""
     Path("model.py").write_text(textwrap.dedent(source))
-    with forced_sharing() as reports:
+    with in_one_batch() as reports:
         results = quorumlab.run(
             *("model=external", "program=model.py:run", f"experiment.seeds={list(seeds)}"),
-            *("workspace=../workspace", "check_seed=false", *QUICK, *overrides),
+            *("workspace=../workspace", "check_seed=false", "isolation=shared", *QUICK, *overrides),
             quiet=True,
         )
     return results, reports
@@ -57,8 +58,10 @@ def test_what_runs_change_is_restored(project):
     arguments = ("model=external", "program=model.py:run", "parameters.size=1,2,3", *QUICK)
     arguments += (f"experiment.seeds={list(SEEDS)}", "check_seed=false")
     expected = quorumlab.run(*arguments, "isolation=fork", "workspace=../a", quiet=True).to_frame()
-    with forced_sharing() as reports:
-        found = quorumlab.run(*arguments, "workspace=../b", quiet=True).to_frame()
+    with in_one_batch() as reports:
+        found = quorumlab.run(
+            *arguments, "isolation=shared", "workspace=../b", quiet=True
+        ).to_frame()
     columns = ["size", "seed", *(f"z{index}" for index in range(len(RESTORED)))]
     assert found[columns].equals(expected[columns])
     assert sum(report.n_runs for report in reports) == 8
@@ -68,8 +71,8 @@ def test_what_runs_change_is_restored(project):
     "habit", [*NOT_RESTORED, "the folder", "a variable", "a precision", "a log"]
 )
 def test_no_run_sees_an_earlier_one(habit, tmp_path):
-    with forced_sharing() as reports:
-        wrong, _ = wrong_runs(Case(habit, "function", (1, 2), SEEDS), tmp_path, "null")
+    with in_one_batch() as reports:
+        wrong, _ = wrong_runs(Case(habit, "function", (1, 2), SEEDS), tmp_path, "shared")
     assert not wrong
     assert reports
     assert DIFFERS not in [report.obstacle for report in reports]  # the comparison was enough
@@ -77,9 +80,9 @@ def test_no_run_sees_an_earlier_one(habit, tmp_path):
 
 @pytest.mark.parametrize("shape", ["class", "script"])
 def test_classes_and_scripts_share_forks(shape, tmp_path):
-    with forced_sharing() as reports:
+    with in_one_batch() as reports:
         wrong, _ = wrong_runs(
-            Case("a module imported late", shape, (1, 2), SEEDS), tmp_path, "null"
+            Case("a module imported late", shape, (1, 2), SEEDS), tmp_path, "shared"
         )
     assert not wrong
     assert [report.n_runs for report in reports] == [5]  # one run is kept for the check of the seed
@@ -116,9 +119,9 @@ def test_unknown_library_gets_a_fork_for_each_run(project):
     ]
 
 
-def test_isolation_fork_is_never_shared(project):
-    _, reports = run("def run(seed=0): return {'z': seed}", "isolation=fork")
-    assert not any(report.n_runs for report in reports)
+def test_forks_are_shared_only_on_request(project):
+    _, reports = run("def run(seed=0): return {'z': seed}", "isolation=null")
+    assert not reports
 
 
 @pytest.mark.parametrize(
@@ -206,14 +209,25 @@ def test_buffered_log_is_written(project):
 def test_late_difference_warns_about_the_earlier_runs(project, monkeypatch):
     monkeypatch.setattr(shared_forks, "GROUP_SECONDS", 1e-9)
     results, _ = run("import os\ndef run(seed=0): return {'z': os.getpid() * (seed == 3)}")
-    assert any("isolation=fork fresh=true" in str(warning) for warning in results.warnings)
+    assert any("fresh=true" in str(warning) for warning in results.warnings)
 
 
-def test_command_chooses_shared_forks_and_says_so(project, monkeypatch):
-    monkeypatch.setattr(fork_sharing, "MIN_FORK_SECONDS", 0.0)
-    monkeypatch.setattr(fork_sharing, "N_TRIALS", 1_000)  # the gain depends on the machine's load
-    monkeypatch.setattr(fork_sharing, "MIN_SHARE", 0.0)
+def test_command_says_how_many_runs_shared_forks_and_they_are_reused(project):
     (project / "model.py").write_text("def run(seed=0): return {'z': seed % 7}")
-    done = call("run", "--model", "model.py:run", "experiment.replicates=120", *QUICK, columns=400)
-    assert done.code == 0
-    assert (done.out + done.err).count("short runs shared forks") == 1
+    command = ("run", "--model", "model.py:run", "experiment.replicates=60", *QUICK)
+    done = call(*command, "isolation=shared", columns=400)
+    (n_shared,) = re.findall(r"(\d+) runs shared forks", done.out + done.err)
+    assert 0 < int(n_shared) < 60
+    again = call(*command, "experiment.name=other", columns=400)
+    assert "(60 reused)" in again.out + again.err
+
+
+def test_model_may_choose_another_bit_generator(project):
+    (project / "model.py").write_text(
+        "import numpy as np\nnp.random.set_bit_generator(np.random.PCG64(1))\n"
+        "def run(seed=0):\n    np.random.seed(seed)\n    return {'z': np.random.random()}"
+    )
+    results = quorumlab.run(
+        "model=external", "program=model.py:run", "experiment.seeds=[5]", *QUICK, quiet=True
+    )
+    assert list(results.to_frame()["z"]) == [np.random.Generator(np.random.PCG64(5)).random()]
