@@ -1,8 +1,8 @@
-"""The cost of many points: `python -m tests.benchmarks.phase_diagram pool|growth [OVERRIDE ...]`.
+"""The cost of short runs: `python -m tests.benchmarks.phase_diagram pool|draws|growth [OVERRIDE ...]`.
 
 `pool` times a map of 40 x 40 points with three replicates, in turns with a process pool that draws it.
-`growth` times 2,000 and 20,000 points of a trivial model, and 2,000 points with ten times the runs. From
-those follow the fixed cost, the cost of a point and that of a run.
+`draws` does the same for a Monte Carlo study of 10 points with 2,000 replicates.
+`growth` times 2,000 and 20,000 points of a trivial model, and 2,000 points with ten times the runs.
 """
 
 import argparse
@@ -33,6 +33,14 @@ def vote(noise=0.1, zealots=0.0, seed=0):
     return {"order": float(np.mean(order[100:])), "spread": float(np.std(order[100:]))}
 
 
+def interval(n=50, skew=0.5, seed=0):
+    rng = np.random.default_rng(seed)
+    sample = rng.lognormal(0, skew, n)
+    truth = np.exp(skew**2 / 2)
+    low, high = np.quantile(rng.choice(sample, (2000, n)).mean(axis=1), [0.025, 0.975])
+    return {"error": sample.mean() - truth, "covered": float(low <= truth <= high), "width": high - low}
+
+
 def trivial(noise=0.1, zealots=0.0, seed=0):
     return {"order": 1 - noise - zealots + np.random.default_rng(seed).normal(0, 0.01)}
 """
@@ -51,6 +59,25 @@ table.to_parquet("results.parquet")
 plt.imshow(table.pivot_table("order", "zealots", "noise"), origin="lower")
 plt.savefig("order.png")
 """
+POOL_OF_DRAWS = """
+from concurrent.futures import ProcessPoolExecutor
+from itertools import product
+
+import matplotlib.pyplot as plt
+import pandas as pd
+from models import interval
+
+runs = pd.DataFrame(product([20, 50, 100, 200, 400], [0.5, 1.0], range(2000)), columns=["n", "skew", "seed"])
+with ProcessPoolExecutor() as pool:
+    table = runs.join(pd.DataFrame(pool.map(interval, runs["n"], runs["skew"], runs["seed"], chunksize=250)))
+table.to_parquet("results.parquet")
+table.pivot_table("covered", "n", "skew").plot()
+plt.savefig("coverage.png")
+"""
+DRAWS = [
+    *(Path(sys.executable).with_name("quorumlab"), "run", "-m", "--model=models.py:interval"),
+    *("parameters.n=20,50,100,200,400", "parameters.skew=0.5,1.0", "experiment.replicates=2000"),
+]
 STAGES = ("simulating", "validating", "analysing", "writing results", "publishing")
 """The beginnings of the lines with which a command announces its stages."""
 
@@ -97,10 +124,12 @@ def peak_megabytes(pid):
 
 
 def beside_pool(options):
+    script = POOL_OF_DRAWS if options.case == "draws" else POOL.format(*axes(40, 40))
+    command = DRAWS if options.case == "draws" else sweep("vote", 40, 40, 3, ())
     ratios = []
     for _ in range(options.repeat):
-        theirs = measure("pool", [sys.executable, "-c", POOL.format(*axes(40, 40))])
-        ratios.append(measure("quorumlab", sweep("vote", 40, 40, 3, options.overrides)) / theirs)
+        theirs = measure("pool", [sys.executable, "-c", script])
+        ratios.append(measure("quorumlab", [*command, *options.overrides]) / theirs)
     print(f"ratio {median(ratios):.2f} (from {min(ratios):.2f} to {max(ratios):.2f})")
 
 
@@ -108,19 +137,19 @@ def growth(options):
     sizes = [(50, 40, 1), (200, 100, 1), (50, 40, 10)]
     for size in sizes[:2]:
         measure(f"dry run of {size}", sweep("vote", *size, [*options.overrides, "--dry-run"]))
-    seconds = [measure(str(size), sweep("trivial", *size, options.overrides)) for size in sizes]
-    counts = [(1, rows * columns, rows * columns * n) for rows, columns, n in sizes]
-    fixed, point, run = np.linalg.solve(counts, seconds)
-    print(f"{fixed:.0f} s, plus {1e3 * point:.1f} ms for a point and {1e3 * run:.1f} ms for a run")
+    for size in sizes:
+        measure(str(size), sweep("trivial", *size, options.overrides))
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("case", choices=("pool", "growth"))
+    parser.add_argument("case", choices=("pool", "draws", "growth"))
     parser.add_argument("overrides", nargs="*")
-    parser.add_argument("--repeat", type=int, default=3, help="pairs of `pool`; default: 3")
+    parser.add_argument(
+        "--repeat", type=int, default=3, help="pairs of `pool` or `draws`; default: 3"
+    )
     options = parser.parse_args()
-    (beside_pool if options.case == "pool" else growth)(options)
+    (growth if options.case == "growth" else beside_pool)(options)
 
 
 if __name__ == "__main__":
