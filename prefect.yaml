@@ -5,7 +5,7 @@
 # Each flow's module in flows/deployed defines its form. The entry points leave out that folder,
 # because registered deployments and users' own files name them so. How-to: docs/guides/services.md
 name: quorumlab
-prefect-version: 3.8.8
+prefect-version: 3.10.0
 
 # No pull step: a worker runs flows in the folder where they were registered.
 definitions:

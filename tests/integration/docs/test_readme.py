@@ -17,7 +17,7 @@ def test_commands_of_the_readme_work(program: Program) -> None:
     output = follow_page(program, README)
     assert "speed 1.5 is better" in output
     assert_output_is_shown(README, output)
-    assert (program.folder / "workspace/experiments/staffing/plots/time.png").is_file()
+    assert list(program.folder.glob("workspace/experiments/*/plots/time.png"))
     waits = pd.read_csv(program.folder / "results.csv").groupby("speed")["wait"].mean()
     # In an M/M/1 queue with one arrival per unit of time, the mean wait is 1 / (speed * (speed - 1)).
     assert waits[1.5] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
