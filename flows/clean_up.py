@@ -23,7 +23,7 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.slurm.jobs import versions_of_jobs
+from quorumlab.flows.job_choice import JOBS
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
@@ -253,7 +253,12 @@ def versions_in_use(ledger: Ledger) -> set[str]:
     """
     current = ledger.experiments()
     earlier = filter(None, (earlier_experiment(ledger, experiment.name) for experiment in current))
-    return frozen_in([*current, *earlier]) | versions_of_jobs(ledger.workspace)
+    versions = frozen_in([*current, *earlier])
+    if (ledger.workspace / JOBS).exists():
+        from quorumlab.flows.slurm.jobs import versions_of_jobs
+
+        versions |= versions_of_jobs(ledger.workspace)
+    return versions
 
 
 def frozen_in(experiments: Sequence[Experiment]) -> set[str]:

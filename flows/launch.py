@@ -29,7 +29,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from importlib import import_module
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
@@ -43,15 +43,12 @@ from quorumlab.flows.environment import (
 from quorumlab.flows.experiment import report_experiment, run_named
 from quorumlab.flows.failed_extension import ExtensionFailed
 from quorumlab.flows.head_start import DECISIVE, start_services
+from quorumlab.flows.job_choice import is_for_slurm
 from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
-from quorumlab.flows.slurm.jobs import Job
-from quorumlab.flows.slurm.status import show_job
-from quorumlab.flows.slurm.submit import is_for_slurm, results_of, submit
 from quorumlab.flows.stored_settings import stored_config
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.flows.terminal.questions import agrees
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
@@ -72,6 +69,9 @@ from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.groups import expect_callers_place
 from quorumlab.tasks.name import NamedPlan, name_plan
 from quorumlab.tasks.plan import plan_experiment, renewed
+
+if TYPE_CHECKING:
+    from quorumlab.flows.slurm.jobs import Job
 
 KEEP_OLD = "Keep it under a dated name, and run again?"
 Naming = Callable[[ExperimentConfig, Plan], str | None]
@@ -124,6 +124,8 @@ def prepare(
     try:
         named = name_plan(config, points, plan, name)
     except ExperimentConflict as error:
+        from quorumlab.flows.terminal.questions import agrees
+
         if not (may_ask and agrees(error.problem, KEEP_OLD)):
             raise
         named = name_plan(keeping_old(config), points, plan, name)
@@ -195,7 +197,11 @@ def launch_study(
         os.environ[TABLES_FOLDER] = str(tables)  # workers inherit the variable
         with accepting_snapshot() if is_for_slurm(config) else nullcontext():
             named = prepare(config, points, may_ask=may_ask)
-            job = submit(named.config, named.points, named.plan) if is_for_slurm(config) else None
+            job = None
+            if is_for_slurm(config):
+                from quorumlab.flows.slurm.submit import submit
+
+                job = submit(named.config, named.points, named.plan)
         workspace = open_workspace(config.workspace)
         is_first = not any(workspace.experiment(named.name).parent.glob("*"))
         terminal = terminal or Terminal(console or Console(highlight=False), explains=is_first)
@@ -215,8 +221,12 @@ def launch_study(
 
 def _follow(job: Job, terminal: Terminal, *, waits: bool) -> tuple[str, RunFailed | None]:
     if not waits:
+        from quorumlab.flows.slurm.status import show_job
+
         show_job(job, terminal.console, is_new=True)
         return job.name, None
+    from quorumlab.flows.slurm.submit import results_of
+
     with terminal.display, results_of(job, terminal.stage):
         outcome = report_experiment(
             job.name, stored_config(job.workspace, job.name), listener=terminal

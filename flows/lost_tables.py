@@ -13,7 +13,6 @@ import math
 from collections import deque
 from dataclasses import replace
 
-from quorumlab.flows.stored_plan import stored_plan, stored_spec
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.ledger.run_queries import each_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
@@ -36,6 +35,8 @@ def restore_lost_tables(session: Session) -> None:
     if not (lost := runs_with_lost_tables(ledger, session.name)):
         return
     files = RunFiles(ledger.workspace)
+    from quorumlab.flows.stored_plan import stored_plan, stored_spec
+
     plan = stored_plan(ledger, session.experiment(), lost)
     for n, row in enumerate(lost):
         if n % math.ceil(len(lost) / NOTES) == 0:

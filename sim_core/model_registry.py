@@ -19,6 +19,7 @@ import os
 import sys
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from functools import lru_cache
+from importlib import import_module
 from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
 from typing import Any, NoReturn
@@ -43,12 +44,13 @@ from quorumlab.sim_core.model_interface.capabilities import (
     metrics_of,
     misused_capability,
 )
-from quorumlab.sim_core.model_interface.entries import EntryKind
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_interface.model import ENTRY_POINTS, Model
 from quorumlab.sim_core.schema import ModelSettings, StepsSection
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 NETWORK = "quorumlab.sim_core.built_in.adapter.model:NETWORK"
+NETWORK_ENTRIES = "quorumlab.sim_core.built_in.engine.entries"
 EXTERNAL = "quorumlab.sim_core.user_models.model:EXTERNAL"
 MODELS = {
     name: EntryPoint(name, place, ENTRY_POINTS)
@@ -180,10 +182,11 @@ ABSENT = Absent()
 
 
 def entry_kinds() -> tuple[EntryKind, ...]:
-    """Return the kinds of entries for which a ledger has tables: those of the built-in models."""
-    return tuple(
-        dict.fromkeys(kind for name in MODELS for kind in OwnEntries.of(load_model(name)).entries)
-    )
+    """Return the kinds of entries for which a ledger has tables: the network's, and plain metrics.
+
+    Every ledger needs them, so this does not load the network's model.
+    """
+    return (*import_module(NETWORK_ENTRIES).ENTRIES, STEP_METRIC)
 
 
 def expect_storable(model: Model) -> None:

@@ -16,7 +16,6 @@ from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
-from quorumlab.tasks.history.night_in_mlflow import publish_night
 from quorumlab.tasks.history.night_verdict import verdict_of
 from quorumlab.tasks.mlflow.client import patiently
 from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES
@@ -96,6 +95,8 @@ def _restore_verdict(session: Session) -> None:
         session.warn(str(error))
         return
     if night is not None:
+        from quorumlab.tasks.history.night_in_mlflow import publish_night
+
         publish_night(session.ledger, night)
 
 

@@ -51,7 +51,6 @@ from quorumlab.tasks.execution.deliver_outputs import deliver_pending, deliverin
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
-from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
@@ -225,6 +224,8 @@ class _Dispatcher:
         warm_ups = None
         followers = None
         if has_warm_ups(points):
+            from quorumlab.tasks.execution.find_warm_ups import WarmUps
+
             warm_ups = WarmUps(session, points[0][0].model)
             followers = self._followers
             followers.begin_round(warm_ups)

@@ -29,8 +29,8 @@ def job(context: typer.Context, what: str) -> None:
     of `run` instead.
     """
     from quorumlab.flows.cli.commands.job import run_job
+    from quorumlab.flows.job_choice import FOR_THIS_JOB
     from quorumlab.flows.slurm.jobs import Job, jobs_of
-    from quorumlab.flows.slurm.submit import FOR_THIS_JOB
 
     if (job_id := os.environ.get("SLURM_JOB_ID")) is None:
         raise UserError(

@@ -23,7 +23,6 @@ from typing import Any
 
 from hydra.types import RunMode
 
-from quorumlab.flows.config.calibration import with_observations
 from quorumlab.flows.config.callers_mlflow import with_callers_mlflow
 from quorumlab.flows.config.command_line import with_command
 from quorumlab.flows.config.derived_values import with_needed_interpolations
@@ -46,11 +45,9 @@ from quorumlab.flows.config.points import (
     scenarios_of,
     with_shared_points_once,
 )
-from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.studies import Study, joined
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
-from quorumlab.flows.config.tables import with_reading_of_scenarios, with_table_of_draws
 from quorumlab.flows.config.values import (
     checked_points,
     load_values,
@@ -134,8 +131,11 @@ def compose_experiment(
             config, expanded, example = joined(studies, defaults)
         all_points = expanded.points
         config = config.model_copy(update=workspace)
-        config = with_table_of_draws(config, [point.settings for point in all_points] or [{}])
-        config = with_observations(config, all_points)
+        config = _with_draws(config, [point.settings for point in all_points] or [{}])
+        if config.calibrate.data is not None:
+            from quorumlab.flows.config.calibration import with_observations
+
+            config = with_observations(config, all_points)
         expect_stepped_alike(config, all_points)
         _warn_of_drawn(config, overrides)
         say_if_only_offered(config, all_points)
@@ -188,6 +188,8 @@ def _load_study(
     expanded = points_of(config, similar, common, scenarios)
     if config.design.kind != "none":
         first = config.with_settings(scenarios[0].point.settings) if scenarios else config
+        from quorumlab.flows.config.tables import with_reading_of_scenarios
+
         config = with_reading_of_scenarios(config, first)
     return Study(config, expanded, scenarios[0].overrides if scenarios else common)
 
@@ -281,9 +283,11 @@ def compose_optimisation(
                 "the study's points, and put the settings to vary into optimise.factors"
             )
         config = with_callers_mlflow(config, overrides)
-        config = with_command(with_table_of_draws(config, [{}]), typed, _flags(config_name))
+        config = with_command(_with_draws(config, [{}]), typed, _flags(config_name))
         say_if_only_offered(config)
         check_variables(config, [], unresolved(config_name, overrides).values)
+        from quorumlab.flows.config.search import with_choices
+
         return with_choices(config, _composer(config_name, overrides))
 
 
@@ -387,3 +391,11 @@ def _load_base(
         if first == common and not variables:
             raise
         return load_values(config_name, [*first, *variables])
+
+
+def _with_draws(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> ExperimentConfig:
+    if config.uncertainty.table is None:
+        return config
+    from quorumlab.flows.config.tables import with_table_of_draws
+
+    return with_table_of_draws(config, points)

@@ -31,7 +31,6 @@ from typing import Any
 from quorumlab.flows.config.derived_values import texts_in
 from quorumlab.flows.config.hydra_config import unresolved
 from quorumlab.flows.config.sweeps import key_of
-from quorumlab.flows.config.tables import keys_set_by_tables
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_registry import experiment_config
@@ -39,7 +38,7 @@ from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, factors_in, note_functions
-from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
+from quorumlab.sim_core.user_models.model_process.protocol import APPLY
 
 Values = dict[str, Any]
 
@@ -105,4 +104,6 @@ def _has_table(values: Values) -> bool:
 
 def _keys_of_tables(values: Values, complete: Callable[[Values], Values]) -> list[str]:
     config = experiment_config(complete(values))
+    from quorumlab.flows.config.tables import keys_set_by_tables
+
     return keys_set_by_tables(config, current_planning_cache().workspace or config.workspace)

@@ -24,7 +24,6 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from quorumlab.flows.config.design_points import design_points
 from quorumlab.flows.config.given import Parts
 from quorumlab.flows.config.labels import label_from, label_of, parts_for, shortened_paths
 from quorumlab.flows.config.overrides import for_hydra
@@ -190,8 +189,11 @@ def points_of(
         ConfigurationError: A design is invalid, or cannot be combined with other points.
     """
     if not scenarios:
-        has_design = config.design.kind != "none"
-        return StudyPoints(design_points(config, config, common, similar) if has_design else [], {})
+        if config.design.kind == "none":
+            return StudyPoints([], {})
+        from quorumlab.flows.config.design_points import design_points
+
+        return StudyPoints(design_points(config, config, common, similar), {})
     points: list[Point] = []
     aliases: dict[str, str] = {}
     taken = {name for scenario in scenarios for name in (scenario.name, scenario.point.label)}
@@ -228,6 +230,8 @@ def _design_rows_in_scenario(
         )
     base = config.model_copy(update={"design": design})
     scenario_config = base.with_settings(scenario.point.settings)
+    from quorumlab.flows.config.design_points import design_points
+
     for n, row in enumerate(
         design_points(scenario_config, base, scenario.overrides, similar), n_before + 1
     ):

@@ -43,7 +43,8 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import expect_known, shown
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP
-from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
+from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
+from quorumlab.sim_core.user_models.model_process.protocol import APPLY
 from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.signatures import names_of, paths

@@ -26,7 +26,6 @@ from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
 from quorumlab.sim_core.runs.point_maker import KEEP
@@ -177,6 +176,8 @@ def _source_calibration(table: str, workspace: Path) -> tuple[str, Findings | No
     file = project_folder() / Path(table).expanduser()
     folder = Workspace(workspace.expanduser().absolute())
     owner = file.resolve().parent.name
+    from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
+
     if file.name == POSTERIOR and file.resolve().parent == folder.experiment(owner).resolve():
         return owner, _fit_of(owner, folder)
     return table, None if file.is_file() else _fit_of(table, folder)
@@ -194,6 +195,8 @@ def _read_draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Dou
             key=place,
         )
     with TemporaryFolder() as temporary:
+        from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
+
         # Read the draws like any other table, so that the values get the same types.
         file = Path(temporary, POSTERIOR)
         file.write_text("".join(csv_lines(fit.draws)), "utf-8", newline="")

@@ -28,6 +28,7 @@ from typing import Any
 
 import msgspec
 
+from quorumlab.flows.job_choice import JOBS
 from quorumlab.flows.slurm import client
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
@@ -191,4 +192,4 @@ def versions_of_jobs(workspace: Path) -> set[str]:
 
 
 def _folder_of_jobs(workspace: Path) -> Path:
-    return workspace.expanduser().absolute() / "jobs"
+    return workspace.expanduser().absolute() / JOBS

@@ -21,9 +21,9 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from contextvars import ContextVar
 from typing import Any
 
+from quorumlab.flows.job_choice import FOR_THIS_JOB
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.array import array_commands, array_script
 from quorumlab.flows.slurm.jobs import Job, Submission, active_jobs, as_stored
@@ -53,16 +53,6 @@ MAX_POLL_SECONDS = 30.0
 KEEP_SECONDS = 15.0
 """How long the workspace stays locked after `results_of` exits, so that the caller can still load
 or check the results."""
-FOR_THIS_JOB: ContextVar[list[Job] | None] = ContextVar("for_this_job", default=None)
-"""Set if the command already runs inside a job, as it does in the batch script `quorumlab.sbatch`.
-
-`submit` then appends the job to this list instead of queueing it.
-"""
-
-
-def is_for_slurm(config: ExperimentConfig) -> bool:
-    """Return whether an experiment is to be submitted."""
-    return config.executor.submits_job or FOR_THIS_JOB.get() is not None
 
 
 def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job:

@@ -7,25 +7,20 @@ optimise`) and `calibration/`. To see what one of them runs next, read that fold
 A *round* is a list of points with their replicates. A method asks for rounds, and the engine simulates
 them and stores the results. The engine never asks which kind of study it is running. It calls:
 
-1. `applies_to(config)`, to choose the method (`choice`).
-2. `first_round(points)`, before anything is written. Wrong settings should fail here.
-3. `identity()`, to see whether a stored study of the same name can be continued (`continuation`).
-4. `next_round(so_far)`, whenever all runs so far have ended, until it asks for nothing new
+1. `first_round(points)`, before anything is written. Wrong settings should fail here.
+2. `identity()`, to see whether a stored study of the same name can be continued (`continuation`).
+3. `next_round(so_far)`, whenever all runs so far have ended, until it asks for nothing new
    (`tasks.execution.rounds`).
-5. `is_complete(so_far)`, to decide whether the experiment has finished (`tasks.read_results`).
-6. `conclude(so_far)`, whose `Findings` become the terminal's answer, the report and all other outputs.
+4. `is_complete(so_far)`, to decide whether the experiment has finished (`tasks.read_results`).
+5. `conclude(so_far)`, whose `Findings` become the terminal's answer, the report and all other outputs.
 
 A command may be killed after any run, and `resume` then makes a new object. So `next_round` must follow
-from the configuration and the history alone. Steps 5 and 6 also serve commands that only read results,
+from the configuration and the history alone. Steps 4 and 5 also serve commands that only read results,
 so they must work without the model.
 
 This complete kind of study doubles a parameter until the queue is longer than 100:
 
     class Doubling(Method):
-        @classmethod
-        def applies_to(cls, config):
-            return config.experiment.title == "doubling"
-
         def first_round(self, points):
             return Round(points or [self._point(0)])
 
@@ -41,8 +36,8 @@ This complete kind of study doubles a parameter until the queue is longer than 1
         def _point(self, n):
             return Point(label=f"rate-{2**n}", settings={"parameters": {"rate": 2**n}})
 
-Add `Kind(Doubling)` to `choice.KINDS`, and the study runs, resumes and appears in every output. `kind`
-lists the further parts that a kind of study may replace.
+Let `choice._basic_kind` return `Kind(Doubling)` for its settings, and the study runs, resumes and appears
+in every output. `kind` lists the further parts that a kind of study may replace.
 
 `Method` is not public, because a public name must be kept for good.
 """
@@ -96,11 +91,6 @@ class Method(ABC):
 
     def __init__(self, config: ExperimentConfig) -> None:
         self.config = config
-
-    @classmethod
-    @abstractmethod
-    def applies_to(cls, config: ExperimentConfig) -> bool:
-        """Return whether a configuration asks for this kind of study."""
 
     def identity(self) -> dict[str, Any]:
         """Return all settings that steer the choice of runs, by key. Under one name, none may change.

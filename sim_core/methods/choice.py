@@ -1,4 +1,7 @@
-"""The one place where the kind of a study is chosen. Each function returns one part of that kind."""
+"""The one place where the kind of a study is chosen. Each function returns one part of that kind.
+
+A kind is imported only when the settings ask for it, so that a plain sweep loads none of the others.
+"""
 
 from __future__ import annotations
 
@@ -6,27 +9,23 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.methods.base import Method
-from quorumlab.sim_core.methods.calibration.kind import CALIBRATION
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.narrator import Narrator
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
-from quorumlab.sim_core.methods.search.kind import SEARCH
-from quorumlab.sim_core.methods.sensitivity.kind import SENSITIVITY_ANALYSIS
 from quorumlab.sim_core.methods.sweep.kind import SWEEP
-from quorumlab.sim_core.methods.until.kind import UNTIL
-from quorumlab.sim_core.methods.until.method import UntilMethod
 from quorumlab.sim_core.runs.plan import Plan, Point
-
-KINDS: list[Kind] = [CALIBRATION, SEARCH, SENSITIVITY_ANALYSIS, SWEEP]
-"""The first kind that applies is taken. `UNTIL` is not listed, because it wraps one of these."""
 
 
 def method_of(config: ExperimentConfig) -> Method:
     """Return the method of a study."""
-    method = _listed_kind(config).method(config)
-    return UntilMethod(method) if _kind_of(config) is UNTIL else method
+    method = _basic_kind(config).method(config)
+    if not _has_stopping_rule(config):
+        return method
+    from quorumlab.sim_core.methods.until.method import UntilMethod
+
+    return UntilMethod(method)
 
 
 def planner_of(config: ExperimentConfig) -> Planner:
@@ -46,7 +45,7 @@ def narrator_of(config: ExperimentConfig) -> Narrator:
 
 def questions_of(config: ExperimentConfig) -> Questions:
     """Return what answers users' questions about a study. A stopping rule does not change that."""
-    kind = _listed_kind(config)
+    kind = _basic_kind(config)
     return kind.questions(kind.method(for_reading(config)))
 
 
@@ -67,12 +66,30 @@ def first_plan(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
 
 
 def _kind_of(config: ExperimentConfig) -> Kind:
+    if not _has_stopping_rule(config):
+        return _basic_kind(config)
+    from quorumlab.sim_core.methods.until.kind import UNTIL
+
+    return UNTIL
+
+
+def _has_stopping_rule(config: ExperimentConfig) -> bool:
     """Any fixed design can get replicates until its answer is known."""
-    kind = _listed_kind(config)
-    if UntilMethod.applies_to(config) and not kind.method.traits.is_adaptive:
-        return UNTIL
-    return kind
+    return config.experiment.until is not None and not _basic_kind(config).method.traits.is_adaptive
 
 
-def _listed_kind(config: ExperimentConfig) -> Kind:
-    return next(kind for kind in KINDS if kind.method.applies_to(config))
+def _basic_kind(config: ExperimentConfig) -> Kind:
+    """Return the kind that the settings ask for, apart from a stopping rule, which wraps it."""
+    if config.calibrate.is_set:
+        from quorumlab.sim_core.methods.calibration.kind import CALIBRATION
+
+        return CALIBRATION
+    if config.optimise.factors:
+        from quorumlab.sim_core.methods.search.kind import SEARCH
+
+        return SEARCH
+    if config.design.kind in ("saltelli", "morris"):
+        from quorumlab.sim_core.methods.sensitivity.kind import SENSITIVITY_ANALYSIS
+
+        return SENSITIVITY_ANALYSIS
+    return SWEEP

@@ -12,7 +12,7 @@ from typing import Any
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, values_of
-from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
+from quorumlab.sim_core.user_models.model_process.protocol import APPLY
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 
 CHANGE = "change"
@@ -57,6 +57,8 @@ def binding_lines(settings: ExternalSettings, binding: Binding) -> list[tuple[st
 def _change(settings: ExternalSettings) -> str:
     """Describe the intervention in words that hold for all points, whatever their values."""
     section = settings.intervention
+    from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
+
     names = [path for path, _ in assignments(values_of(section))]
     what = f"sets {listed(names)}" if names else "nothing"
     if section.get(APPLY):
@@ -78,6 +80,8 @@ def change_in_words(
     if not acting:
         return f"none, because {SECTION}.{STEP} is null"
     values: dict[str, list[Any]] = {}
+    from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
+
     for section in acting:
         for path, value in assignments(dict(section)):
             values.setdefault(path, []).append(value)

@@ -31,7 +31,6 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, is_within
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP
-from quorumlab.sim_core.user_models.resuming import Saved
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
 
@@ -75,6 +74,8 @@ class ExternalBranching(Branching, StoredWarmUps):
         The file of a policy is first read at the intervention's step. So a warm-up stays valid when only
         that file changes: the record of the files that it has used agrees with the new version too.
         """
+        from quorumlab.sim_core.user_models.resuming import Saved
+
         saved = Saved.of(state)
         if settings.checkpoints is False or not saved.may_branch:
             return None

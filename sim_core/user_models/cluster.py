@@ -21,7 +21,6 @@ from typing import Any
 from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.text.messages import listed, shown
-from quorumlab.sim_core.user_models.edits.text import decoded
 from quorumlab.sim_core.user_models.frozen import executable_of
 from quorumlab.sim_core.user_models.pool import loaded_model_of, offers_for
 from quorumlab.sim_core.user_models.settings import ExternalExperiment, ExternalSettings
@@ -84,6 +83,8 @@ def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:
         ConfigurationError: a file is missing, or a line refers to another file of the project.
     """
     lines = []
+    from quorumlab.sim_core.user_models.edits.text import decoded
+
     for entry in requirements:
         try:
             text = decoded((project / entry).read_bytes()).body if entry.endswith(".txt") else entry

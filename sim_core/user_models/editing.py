@@ -23,14 +23,10 @@ from __future__ import annotations
 import io
 import tokenize
 from collections.abc import Collection, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.edits.document import Document
-from quorumlab.sim_core.user_models.edits.formats import parameter_file
-from quorumlab.sim_core.user_models.edits.python_source import PythonSource
-from quorumlab.sim_core.user_models.edits.templates import Template
 from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.protocol import Values
@@ -39,6 +35,10 @@ from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.user_models.edits.document import Document
+    from quorumlab.sim_core.user_models.edits.templates import Template
 
 
 class EditedFiles:
@@ -66,9 +66,11 @@ class EditedFiles:
             self._add_script(settings.program, script)
         if settings.parameter_file is not None:
             name = self._read(settings.parameter_file, "parameter_file")
+            from quorumlab.sim_core.user_models.edits.formats import parameter_file
+
             self.editables.setdefault(name, parameter_file(name, self.originals[name]))
         names = [self._read(path, "templates") for path in settings.templates]
-        self.templates = {name: Template(name, self.originals[name]) for name in names}
+        self.templates = {name: _template(name, self.originals[name]) for name in names}
         self.takes: dict[str, set[str]] = {}
         """The top-level parameters of each editable file."""
         # The parameter file comes first, so that a script does not claim the names that it computes
@@ -118,7 +120,7 @@ class EditedFiles:
             )
             contents[name] = file.edited(own) if own else contents[name]
         for name, template in self.templates.items():
-            filling = Template(name, contents[name]) if name in self.editables else template
+            filling = _template(name, contents[name]) if name in self.editables else template
             contents[name] = filling.filled(with_values(parameters, {**seeds}))
         return contents
 
@@ -135,6 +137,8 @@ class EditedFiles:
         else:
             name = self._read(path, "--model")
             encoding, _ = tokenize.detect_encoding(io.BytesIO(self.originals[name]).readline)
+        from quorumlab.sim_core.user_models.edits.python_source import PythonSource
+
         self.editables[name] = PythonSource(name, script["source"], script["constants"], encoding)
 
     def _name_of(self, path: str) -> str:
@@ -161,3 +165,9 @@ def value_at(values: Any, path: str) -> Any:
             values = {str(index): item for index, item in enumerate(values)}
         values = values.get(part) if isinstance(values, dict) else None
     return values
+
+
+def _template(name: str, content: bytes) -> Template:
+    from quorumlab.sim_core.user_models.edits.templates import Template
+
+    return Template(name, content)

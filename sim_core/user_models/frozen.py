@@ -34,12 +34,12 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.earlier import EARLIER
 from quorumlab.sim_core.user_models.intervention import locations_of, noted_locations
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.calling.loading import (
     is_script,
     may_be_started,
     parts_of,
 )
+from quorumlab.sim_core.user_models.model_process.protocol import APPLY
 from quorumlab.sim_core.user_models.pool import adopt, described
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.versions.checkout import outdated

@@ -11,7 +11,6 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.request import binding_of, seed_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_seeds import shared_seed_doubts
-from quorumlab.sim_core.user_models.trials.check import seed_advice
 
 KEY = "experiment.seeds"
 
@@ -24,6 +23,8 @@ class ExternalSeed(SingleSeed):
         binding = binding_of(settings)
         largest = max(seeds)
         if binding.kind == "command" and binding.seed_parameter is None:
+            from quorumlab.sim_core.user_models.trials.check import seed_advice
+
             raise ConfigurationError(f"the command gets no seed. {seed_advice(binding)}", key=KEY)
         if settings.seed_type == "int31" and largest >= 2**31:
             raise ConfigurationError(

@@ -28,7 +28,7 @@ import weakref
 from collections.abc import Callable, Generator, Hashable
 from contextlib import closing
 from functools import cached_property, partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.machine.paths import as_local, is_path, relative_name
@@ -38,10 +38,10 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.editing import EditedFiles
 from quorumlab.sim_core.user_models.isolation import Isolation, forced_by
 from quorumlab.sim_core.user_models.library_check import LibraryCheck, Numbers
-from quorumlab.sim_core.user_models.model_process.calling.head_start import HEAD_START
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
+from quorumlab.sim_core.user_models.model_process.protocol import HEAD_START
 from quorumlab.sim_core.user_models.parameters import Call, call_of
 from quorumlab.sim_core.user_models.process import ModelProcess
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
@@ -54,12 +54,14 @@ from quorumlab.sim_core.user_models.shared_libraries import (
 )
 from quorumlab.sim_core.user_models.signatures import signature_of
 from quorumlab.sim_core.user_models.slow_import import SlowImport
-from quorumlab.sim_core.user_models.spare import Spare
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.sim_core.versions.written import WrittenFiles
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.user_models.spare import Spare
 
 log = logging.getLogger(__name__)
 MAX_CALLS = 100
@@ -325,6 +327,8 @@ class LoadedModel:
 
     def as_spare(self) -> Spare:
         """Start a process that waits in this copy for the next version."""
+        from quorumlab.sim_core.user_models.spare import Spare
+
         return Spare(self.checkout, self._new_process({HEAD_START: "1"}), self._conditions())
 
     def _conditions(self) -> object:

@@ -20,9 +20,6 @@ from typing import Any
 
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import (
-    may_have_counters,
-)
 from quorumlab.sim_core.user_models.restored import has_code_at_risk
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
@@ -43,6 +40,10 @@ def may_lack_zeros(settings: Mapping[str, Any], details: Mapping[str, Any]) -> b
         return False
     if dict(settings.get("binding") or {}).get("kind") in ("command", "program"):
         return False
+    from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import (
+        may_have_counters,
+    )
+
     return has_code_at_risk(settings, details, may_have_counters)
 
 

@@ -28,7 +28,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -76,18 +76,13 @@ from quorumlab.sim_core.user_models.frozen import (
 from quorumlab.sim_core.user_models.given_seeds import ExternalSeed
 from quorumlab.sim_core.user_models.intervention import SECTION, completed_section
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
-from quorumlab.sim_core.user_models.model_process.checkpoints.snapshots import FIRST_SECONDS
+from quorumlab.sim_core.user_models.model_process.protocol import FIRST_CHECKPOINT_SECONDS
 from quorumlab.sim_core.user_models.parameters import given_parameters, missing
 from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.project_versions import ExternalVersions
 from quorumlab.sim_core.user_models.provenance import ExternalProvenance
-from quorumlab.sim_core.user_models.rehearsal import (
-    notes_without_rehearsal,
-    rehearse,
-)
 from quorumlab.sim_core.user_models.reporters import with_relative_reporters
 from quorumlab.sim_core.user_models.request import binding_of, edited_files, seed_of
-from quorumlab.sim_core.user_models.run import ExternalRun
 from quorumlab.sim_core.user_models.settings import (
     DEFAULT_STEPS,
     ExternalExperiment,
@@ -104,6 +99,9 @@ from quorumlab.sim_core.user_models.trials.intervention import (
 from quorumlab.sim_core.user_models.trials.reporters import expect_working
 from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
 from quorumlab.sim_core.versions.version import Version
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.user_models.run import ExternalRun
 
 __all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
 NOT_IN_KEYS = {
@@ -152,7 +150,7 @@ class External(
     checks_seed = True
     usual_seed_advice = "name its seed: seed_parameter=NAME"
     state_is_code = True
-    first_checkpoint_seconds = FIRST_SECONDS
+    first_checkpoint_seconds = FIRST_CHECKPOINT_SECONDS
     is_first_step_slow = False
     rehearses_every_step = True
 
@@ -321,6 +319,8 @@ class External(
     ) -> ExternalRun:
         """Start or resume a run."""
         (replicate,) = replicates
+        from quorumlab.sim_core.user_models.run import ExternalRun
+
         return ExternalRun(settings, replicate, options)
 
     def wants_sharing(self, settings: ExternalSettings) -> bool:
@@ -341,12 +341,16 @@ class External(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
     ) -> list[Note]:
         """Execute a few full runs, and check the seed."""
+        from quorumlab.sim_core.user_models.rehearsal import rehearse
+
         return rehearse(settings, seed, after_step)
 
     def notes_without_rehearsal(
         self, settings: ExternalSettings, results: Metrics | None, details: Mapping[str, Any]
     ) -> list[Note]:
         """Describe the binding, the parameters and the results."""
+        from quorumlab.sim_core.user_models.rehearsal import notes_without_rehearsal
+
         return notes_without_rehearsal(settings, results, details)
 
 

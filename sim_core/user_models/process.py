@@ -57,8 +57,11 @@ from quorumlab.sim_core.user_models.model_process.position import (
     STEP_BYTES,
     step_counter,
 )
-from quorumlab.sim_core.user_models.model_process.protocol import ALMOST_ANSWERED, MAX_LINE_BYTES
-from quorumlab.sim_core.user_models.model_process.reading.text import MAX_BYTES
+from quorumlab.sim_core.user_models.model_process.protocol import (
+    ALMOST_ANSWERED,
+    MAX_LINE_BYTES,
+    MAX_TEXT_BYTES,
+)
 from quorumlab.sim_core.user_models.printed import PrintedOutput
 from quorumlab.sim_core.user_models.shared_libraries import ForkedModel, LibraryServer
 from quorumlab.sim_core.user_models.stacks import stack_below
@@ -80,7 +83,7 @@ OTHER_PYTHON = (
     "If it has moved, repeat the command `quorumlab run` with --python, which keeps finished runs"
 )
 MIB = 2**20
-MAX_OUTPUT_BYTES = 4 * MAX_BYTES
+MAX_OUTPUT_BYTES = 4 * MAX_TEXT_BYTES
 """Size of a run's printed output at which the older part is dropped."""
 
 
@@ -349,7 +352,7 @@ class ModelProcess:
     def _drop_old_output(self) -> None:
         """Cut the output short, while the model is paused so that none of the newest is lost."""
         with paused_tree(self._process):
-            self._output.replace(self.printed(MAX_BYTES + 1))
+            self._output.replace(self.printed(MAX_TEXT_BYTES + 1))
 
     def _with_output(self, error: str) -> str:
         """Append the end of the model's output during this run to an error message."""

@@ -20,7 +20,6 @@ from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.runs.records.checks import lost_tables
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.misread import LACKS_ZEROS, may_be_misread, may_lack_zeros
@@ -95,6 +94,8 @@ class ExternalProvenance(Provenance):
             return False
         if settings.intervention and may_have_lost_views(settings, details):
             return False
+        from quorumlab.sim_core.runs.records.checks import lost_tables
+
         if lost_tables(folder, details) or may_be_misread(settings, details, folder):
             return False
         if not details.get("inputs"):

@@ -18,7 +18,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.user_models.binding import Kind
 from quorumlab.sim_core.user_models.intervention import relative_location
-from quorumlab.sim_core.user_models.model_process.calling.reporters import KEY
+from quorumlab.sim_core.user_models.model_process.protocol import REPORTERS_KEY
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 
 WITHOUT_REPORTERS = {
@@ -42,11 +42,11 @@ def with_relative_reporters(values: dict[str, Any]) -> dict[str, Any]:
         raise ConfigurationError(
             f"expected a Python file such as measures.py, not {given!r}. "
             "Each public function of that file is a reporter",
-            key=KEY,
+            key=REPORTERS_KEY,
         )
     file = project_folder() / Path(given).expanduser()
     if not file.is_file():
-        raise ConfigurationError(f"there is no file {file}", key=KEY)
+        raise ConfigurationError(f"there is no file {file}", key=REPORTERS_KEY)
     return values | {"collect": {**collect, "reporters": relative_location(given)}}
 
 
@@ -59,6 +59,6 @@ def expect_python_object(settings: ExternalSettings, kind: Kind) -> None:
     if settings.collect.reporters is not None and kind in WITHOUT_REPORTERS:
         raise ConfigurationError(
             f"reporters need a function, a class or a Python script, but {name_of(settings.program)} is a {kind}",
-            key=KEY,
+            key=REPORTERS_KEY,
             advice=WITHOUT_REPORTERS[kind],
         )

@@ -24,7 +24,6 @@ from typing import Any
 
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import may_have_views
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.use import Use
@@ -65,6 +64,10 @@ def may_have_lost_views(settings: ExternalSettings, details: Mapping[str, Any]) 
     is_stepped = settings.binding is not None and settings.binding.kind == "steps"
     if not is_stepped or settings.checkpoints is False or details.get("checkpoint_format", 1) >= 3:
         return False
+    from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import (
+        may_have_views,
+    )
+
     return _is_installed(settings) or has_code_at_risk(vars(settings), details, may_have_views)
 
 

@@ -21,7 +21,6 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.sim_core.user_models.resuming import Saved
 from quorumlab.sim_core.versions.use import Contents, Record, UsedFiles
 
 CODE_HASH, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
@@ -109,6 +108,8 @@ def _at_checkpoints(ledger: Ledger, code_hash: str, program: str) -> Iterator[Re
 def _saved_record(ledger: Ledger, key: str, place: Stored) -> Record:
     model = load_model("external")
     folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
+    from quorumlab.sim_core.user_models.resuming import Saved
+
     try:
         content = verified(folder.read(place), key, model, place.name)
         return Saved.of(decode(content, key, model).state).used

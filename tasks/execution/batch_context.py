@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import threading
 from collections import deque
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import Failures
-from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
@@ -24,6 +24,9 @@ from quorumlab.tasks.execution.unfinished_runs import UnfinishedRuns
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.session import Session
+
+if TYPE_CHECKING:
+    from quorumlab.tasks.execution.find_warm_ups import WarmUps
 
 
 class BatchContext:

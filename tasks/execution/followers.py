@@ -44,7 +44,7 @@ import json
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.hashing import content_hash
@@ -55,9 +55,11 @@ from quorumlab.sim_core.runs.batch import shared_steps
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.versions.store import VersionStore
-from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.warm_up_verdict import Finding, Verdict
 from quorumlab.tasks.session import Session
+
+if TYPE_CHECKING:
+    from quorumlab.tasks.execution.find_warm_ups import WarmUps
 
 MOST_TRIES = 3
 """The maximum number of checks without a confirmation.

@@ -32,9 +32,6 @@ from quorumlab.sim_core.system.machine.operating_system import (
 )
 from quorumlab.sim_core.system.machine.processes import lower_priority, niceness
 from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.execution.inline_executor import InlineExecutor
-from quorumlab.tasks.execution.late_ray import LateRay
-from quorumlab.tasks.execution.ray_calls import first_line
 from quorumlab.tasks.execution.shared_ray import SharedRay, find_shared_ray
 from quorumlab.tasks.monitoring.logs import LogTarget
 
@@ -105,6 +102,8 @@ def open_executor(
 
 
 def _fallback_warning(failure: str, error: ExecutorStartError) -> str:
+    from quorumlab.tasks.execution.ray_calls import first_line
+
     reason = first_line(error.__cause__ or error)
     return f"{failure}: {reason}. Using worker processes, which give the same results"
 
@@ -141,6 +140,8 @@ def _joining_late(
                 warn(_fallback_warning(NO_SHARED_RAY, error))
                 processes.reason = NO_SHARED_RAY
                 return None
+
+        from quorumlab.tasks.execution.late_ray import LateRay
 
         yield LateRay(processes, join, is_alone)
 
@@ -221,6 +222,8 @@ def _start(
 ) -> AbstractContextManager[Executor]:
     if config.kind == "inline":
         lower_priority(config.nice - niceness())
+        from quorumlab.tasks.execution.inline_executor import InlineExecutor
+
         return nullcontext(InlineExecutor())
     if config.kind == "processes":
         return _start_processes(config, log, needs)

@@ -24,7 +24,6 @@ from quorumlab.sim_core.analysis.results import run_records
 from quorumlab.sim_core.analysis.series import expect_named, over_the_agents
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
-from quorumlab.sim_core.ledger.deletion import release_runs
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import method_of, narrator_of, planner_of
 from quorumlab.sim_core.methods.history import History
@@ -146,6 +145,8 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
         # them.
         wanted = set(plan.runs.run_keys())
         rows = ledger.runs_of(name, replicates=plan.replicates)
+        from quorumlab.sim_core.ledger.deletion import release_runs
+
         release_runs(ledger, name, [row.id for row in rows if row.run_key not in wanted])
     write_plan(session, plan, session.experiment(), memory=requested.memory)
     return plan

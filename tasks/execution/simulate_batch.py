@@ -61,7 +61,6 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batch_segments import BatchSegments
 from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.check_warm_up import check_warm_up
 from quorumlab.tasks.execution.warm_up_verdict import Finding
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import WorkerId
@@ -82,6 +81,8 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
     the worker has returned go to `context.returned`. The result includes neither.
     """
     if batch.witness is not None and context.followers and context.warm_ups:
+        from quorumlab.tasks.execution.check_warm_up import check_warm_up
+
         verdict = check_warm_up(batch.witness, context.warm_ups, context)
         context.followers.learn(batch.witness, verdict)
         return {}

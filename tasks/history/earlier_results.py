@@ -23,8 +23,6 @@ from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import ENDED, State
-from quorumlab.tasks.history.changes import changes_since
-from quorumlab.tasks.history.growth import command_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 
@@ -69,6 +67,8 @@ def _experiments_of_command(session: Session) -> list[Experiment]:
     same_model = [
         e for e in experiments if generated.fullmatch(e.name) and e.config.get(key) == program
     ]
+    from quorumlab.tasks.history.growth import command_of
+
     same_command = [
         e for e in same_model if e.name == session.name or command_of(e) == config.output.command
     ]
@@ -108,6 +108,8 @@ def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) 
             f"random sample. To see its result: quorumlab resume {old}"
         )
         return
+    from quorumlab.tasks.history.changes import changes_since
+
     changes = changes_since(session.ledger, old, session.name, after, Question.of(session.config))
     if changes.regression.partners:
         findings = changes.findings

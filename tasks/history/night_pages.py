@@ -17,7 +17,6 @@ from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.history.night_verdict import FIGURE, verdict_of
 from quorumlab.tasks.report.figure_functions import Drawn
-from quorumlab.tasks.report.study_figures import as_image
 from quorumlab.tasks.report.templates import template
 
 PAGE = "report.html"
@@ -37,6 +36,8 @@ def verdict_in(folder: Path) -> str:
     with suppress(
         FileNotFoundError, struct.error
     ):  # no result has moved, or the file is no picture
+        from quorumlab.tasks.report.study_figures import as_image
+
         image = as_image(Drawn({".png": (folder / FIGURE).read_bytes()}, night.caption), FIGURE)
     table = None
     if night.table is not None:

@@ -27,7 +27,6 @@ from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_answ
 from quorumlab.tasks.prefect.progress_artifact import ProgressArtifact as ProgressArtifact
 from quorumlab.tasks.report.figure_functions import Drawn
 from quorumlab.tasks.report.markdown import findings_in_markdown
-from quorumlab.tasks.report.so_far import SoFar
 from quorumlab.tasks.report.study_figures import captions_in
 from quorumlab.tasks.session import IN_PREFECT, REPORT, Session
 
@@ -107,6 +106,8 @@ def show_stop(session: Session, log: Log) -> None:
     show_answer("\n\n".join(parts), f"**Stopped:** {kept}")
     if not counts.finished or counts.runs > MAX_RUNS_AT_STOP:
         return
+    from quorumlab.tasks.report.so_far import SoFar
+
     so_far = SoFar(session.ledger, name)
     found = so_far.findings
     found = replace(found, warnings=[each for each in found.warnings if each.code != UNFINISHED])

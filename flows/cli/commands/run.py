@@ -22,10 +22,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.extend import extended, read_keys
-from quorumlab.flows.config.calibration import change_of_data
 from quorumlab.flows.config.command_line import of_the_study, with_more_command
-from quorumlab.flows.config.tables import with_state_of_fit
 from quorumlab.flows.environment import (
     prepare_environment,
 )
@@ -33,8 +30,6 @@ from quorumlab.flows.experiment import expect_finished, report_experiment
 from quorumlab.flows.failed_extension import SIZES, take_back
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.lost_tables import runs_with_lost_tables
-from quorumlab.flows.slurm.jobs import jobs_of
-from quorumlab.flows.slurm.status import show_job
 from quorumlab.flows.stored_settings import stored_config, stored_experiment
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.compat.modules import moved_member
@@ -145,6 +140,8 @@ def resume_experiment(
         UserError: there is no such experiment, it cannot continue, or an override is refused.
         RunFailed: a run failed or is invalid.
     """
+    from quorumlab.flows.cli.commands.extend import extended, read_keys
+
     keys = read_keys(overrides)
     terminal = Terminal(console or Console(highlight=False))
     if _resume_slurm_job(workspace, name, keys, terminal.console):
@@ -157,6 +154,8 @@ def resume_experiment(
         config = stored_config(workspace, name)
         is_simulated = _is_simulated(ledger, stored, config)
     warn = terminal.warn
+    from quorumlab.flows.config.calibration import change_of_data
+
     if change := change_of_data(config):
         warn(change)
     if not keys and is_simulated:
@@ -167,6 +166,8 @@ def resume_experiment(
     with accepting_snapshot():
         config, points = renewed(*stored_experiment(workspace, name))
         is_unnamed = name in generated_names(config, stored.key)
+        from quorumlab.flows.config.tables import with_state_of_fit
+
         config = with_state_of_fit(config)
     if keys:
         config, points = extended(config, points, keys)
@@ -185,9 +186,13 @@ def _resume_slurm_job(workspace: Path, name: str, keys: dict[str, Any], console:
     Return True if an active job was shown, or an ended job was submitted again. The caller then has
     nothing left to do.
     """
+    from quorumlab.flows.slurm.jobs import jobs_of
+
     if (job := next(iter(jobs_of(workspace, name)), None)) is None or job.progress.has_results:
         return False
     if job.is_active():
+        from quorumlab.flows.slurm.status import show_job
+
         show_job(job, console, is_new=True)
         if keys:
             raise ExperimentConflict(
@@ -201,6 +206,8 @@ def _resume_slurm_job(workspace: Path, name: str, keys: dict[str, Any], console:
             stored = ledger.experiment(name)
         if stored and (keys.keys() & SIZES or stored.updated_at > job.folder.stat().st_mtime):
             return False
+    from quorumlab.flows.cli.commands.extend import extended
+
     launch_experiment(*(extended(*job.study(), keys) if keys else job.study()), console=console)
     return True
 

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import OUTCOMES, Sweep
-from quorumlab.sim_core.findings.charts.outcomes import outcomes_chart
 from quorumlab.sim_core.findings.charts.sections import FigureChart
 from quorumlab.sim_core.findings.charts.views import Views
 
@@ -30,6 +29,8 @@ def factor_charts(
         plain = [each for each in found if not each.column.is_derived]
         names[:0] = map(sweep.figure_of, plain[:2])
         if sweep.figure == OUTCOMES:
+            from quorumlab.sim_core.findings.charts.outcomes import outcomes_chart
+
             charts[OUTCOMES] = outcomes_chart(views, sweep)
         else:
             names.insert(0, sweep.figure)

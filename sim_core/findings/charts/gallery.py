@@ -23,12 +23,6 @@ from quorumlab.sim_core.findings.charts.points import effects, intervals, standi
 from quorumlab.sim_core.findings.charts.sections import Chart, Section, altair_of
 from quorumlab.sim_core.findings.charts.theme import Colours, Drawing, Picture, drawing_of, series
 from quorumlab.sim_core.findings.charts.time_courses import DefaultCourses
-from quorumlab.sim_core.findings.charts.tradeoffs import chances_by_price, plane
-from quorumlab.sim_core.findings.charts.uncertainty import (
-    shares_of_variance,
-    tornado_chart,
-    value_of_information,
-)
 from quorumlab.sim_core.findings.charts.views import Views
 from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN
 from quorumlab.sim_core.findings.figures.source import Source
@@ -144,6 +138,8 @@ def _of_points(
         yield further.pop(0)  # the answer begins with the trade-off
     if report and report.tornados:
         first, *rest = report.tornados[:MAX_METRICS]
+        from quorumlab.sim_core.findings.charts.uncertainty import tornado_chart
+
         yield "Ranking", {"tornado": tornado_chart(first)}
         yield "Factors", {f"tornado_{n}": tornado_chart(each) for n, each in enumerate(rest, 2)}
     elif report and report.rankings:
@@ -163,6 +159,8 @@ def _of_points(
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:
     found = report.tradeoff
     if found is not None:
+        from quorumlab.sim_core.findings.charts.tradeoffs import chances_by_price, plane
+
         charts = {"tradeoff": plane(found, meanings, colours)}
         if found.chances:
             charts["chance_by_price"] = chances_by_price(found, meanings, colours)
@@ -170,6 +168,11 @@ def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> It
     if report.uncertainty is not None:
         influences = report.uncertainty.influences
         charts = {}
+        from quorumlab.sim_core.findings.charts.uncertainty import (
+            shares_of_variance,
+            value_of_information,
+        )
+
         for metric in list(dict.fromkeys(each.metric for each in influences))[:MAX_METRICS]:
             own = [each for each in influences if each.metric == metric]
             charts[f"inputs_{metric}"] = shares_of_variance(own, colours)

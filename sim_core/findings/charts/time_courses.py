@@ -24,7 +24,6 @@ from quorumlab.sim_core.findings.charts.of_table import Placement
 from quorumlab.sim_core.findings.charts.points import evenly
 from quorumlab.sim_core.findings.charts.sections import Chart, FigureChart
 from quorumlab.sim_core.findings.charts.theme import GREY, Colours
-from quorumlab.sim_core.findings.charts.uncertainty import difference_curves
 from quorumlab.sim_core.findings.charts.view_parts import NO_COLOUR, Spec, layer, named_colours
 from quorumlab.sim_core.findings.figures.arrangement import arrange
 from quorumlab.sim_core.findings.figures.over_steps import courses_of, series_names
@@ -75,6 +74,8 @@ class DefaultCourses:
         source = replace(self.source, has_bands=True)
         tables = courses_of(source, arrange(layout, None, panels=[0]), names)
         charts: dict[str, Chart] = {}
+        from quorumlab.sim_core.findings.charts.uncertainty import difference_curves
+
         for bands in self.report.bands:
             if bands.metric in tables:
                 table = tables[bands.metric]

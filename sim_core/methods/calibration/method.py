@@ -6,7 +6,6 @@ from collections.abc import Generator, Sequence
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.methods.base import STEPS, Method, Traits
@@ -24,11 +23,6 @@ class CalibrationMethod(Method):
     traits = Traits(is_sample=False, n_trial_runs=N_TRIAL_RUNS)
     _rounds: Generator[Round, History, None] | None = None
     """The generator holds the sampler, which takes long to bring up to date."""
-
-    @classmethod
-    def applies_to(cls, config: ExperimentConfig) -> bool:
-        """Return whether there are parameters to fit."""
-        return config.calibrate.is_set
 
     def identity(self) -> dict[str, Any]:
         """Return data, priors, noise and the length of the runs."""

@@ -43,11 +43,6 @@ class SearchMethod(Method):
 
     traits = Traits(warns_of_last_values=True)
 
-    @classmethod
-    def applies_to(cls, config: ExperimentConfig) -> bool:
-        """Return whether there are factors to search."""
-        return bool(config.optimise.factors)
-
     def identity(self) -> dict[str, Any]:
         """Return the goal, the space, the start, and every setting that the trials share."""
         settings = self.config.optimise

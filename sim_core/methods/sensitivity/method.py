@@ -8,7 +8,6 @@ from dataclasses import replace
 from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts.sections import Section
 from quorumlab.sim_core.findings.findings import Findings, NextStep
@@ -25,11 +24,6 @@ class SensitivityMethod(SweepMethod):
     """Runs the points of `design=saltelli` or `design=morris`."""
 
     traits = Traits(is_adaptive=False, explores=False, warns_of_last_values=True)
-
-    @classmethod
-    def applies_to(cls, config: ExperimentConfig) -> bool:
-        """Return whether the design is one of these."""
-        return config.design.kind in ("saltelli", "morris")
 
     def conclude(self, so_far: History) -> Findings:
         """Say which factors matter. While runs are missing, say only what a sweep would."""

@@ -13,7 +13,6 @@ from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.findings.charts.sections import Section
 from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep
@@ -26,7 +25,6 @@ from quorumlab.sim_core.findings.point_tables import main_means
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.closer import closer_look
-from quorumlab.sim_core.methods.sweep.ranges import ranges_of
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.metrics.meanings import directed
@@ -45,12 +43,6 @@ class SweepMethod(Method):
     """Runs every replicate of every point."""
 
     traits = Traits(is_adaptive=False, explores=False)
-
-    @classmethod
-    def applies_to(cls, config: ExperimentConfig) -> bool:
-        """Any configuration can be run as it is."""
-        del config
-        return True
 
     def identity(self) -> dict[str, Any]:
         """Return nothing: the user gives the points, and the engine compares those one by one."""
@@ -165,6 +157,8 @@ class SweepMethod(Method):
         if not metrics:
             return Answer("Results", (Statement("the runs report no single numbers"),), ())
         if len(results.labels) > 1:
+            from quorumlab.sim_core.methods.sweep.ranges import ranges_of
+
             return ranges_of(results, metrics)
         report = compare(results.records, results.labels, Question(metrics=tuple(metrics)))
         report = replace(report, outcomes={name: report.outcomes[name] for name in metrics})

@@ -33,11 +33,6 @@ class UntilMethod(Method):
         self._until = self.config.experiment.until
         self._design = design
 
-    @classmethod
-    def applies_to(cls, config: ExperimentConfig) -> bool:
-        """Return whether there is a stopping rule."""
-        return config.experiment.until is not None
-
     def identity(self) -> dict[str, Any]:
         """Return nothing: the user gives the points, and the engine compares those one by one."""
         return {}

@@ -53,10 +53,12 @@ from quorumlab.sim_core.user_models.binding import (
 from quorumlab.sim_core.user_models.binding_words import own_way_advice
 from quorumlab.sim_core.user_models.detection.seeds import SeedGuess
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.adapters import NOT_STEPPED
 from quorumlab.sim_core.user_models.model_process.messages import Description
-from quorumlab.sim_core.user_models.model_process.protocol import Values
-from quorumlab.sim_core.user_models.model_process.reading.parquet import PARQUET_SUFFIXES
+from quorumlab.sim_core.user_models.model_process.protocol import (
+    NOT_STEPPED,
+    PARQUET_SUFFIXES,
+    Values,
+)
 from quorumlab.sim_core.user_models.parameters import recorded
 from quorumlab.sim_core.user_models.pool import described
 from quorumlab.sim_core.user_models.reporters import expect_python_object

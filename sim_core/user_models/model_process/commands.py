@@ -33,9 +33,9 @@ from .gathering import gathered
 from .libraries import copy, library_versions
 from .messages import Description, Request, Response
 from .program_lines import Line, read_line, request_line
-from .protocol import MAX_LINE_BYTES, Unusable, Values
+from .protocol import MAX_LINE_BYTES, MAX_TEXT_BYTES, Unusable, Values
 from .reading.report import Report
-from .reading.text import MAX_BYTES, OUTPUT_CUT, ResultFile, parse_printed
+from .reading.text import OUTPUT_CUT, ResultFile, parse_printed
 from .system.descriptors import filled_pipe, has_unread, is_readable, n_unread
 from .system.shell import as_argument, words_of
 
@@ -154,7 +154,7 @@ def _run(template: str, command: str, variables: dict[str, str], report: Report)
             chunks.append(chunk)
             size = size + len(chunk)
             kept = kept + len(chunk)
-            while kept > MAX_BYTES:
+            while kept > MAX_TEXT_BYTES:
                 kept -= len(chunks.popleft())
     if process.returncode != 0:
         # The first line is the same for all runs, so that their errors are shown once.

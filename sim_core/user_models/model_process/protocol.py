@@ -29,6 +29,23 @@ ALMOST_ANSWERED = 118
 MAX_ERROR = 2_000
 MAX_FRAMES = 20
 MAX_LISTED = 8
+# quorumlab needs these too. They stand here so that it need not import the code that runs models.
+NOT_STEPPED = "simulation.steps: "
+"""The start of the error for a function that returns nothing that can be stepped."""
+HEAD_START = "QUORUMLAB_HEAD_START"
+"""Variable that asks for the pause."""
+APPLY = "apply"
+"""The key of an intervention that names a function."""
+REPORTERS_KEY = "collect.reporters"
+LAST_ONLY = -1
+"""The value of `collect.every` that keeps only the agents' last step."""
+MAX_TABLE_BYTES = MAX_LINE_BYTES * 3 // 4
+"""The limit of all tables of a run, in Base64. They must fit into one response."""
+PARQUET_SUFFIXES = (".parquet", ".pq")
+MAX_TEXT_BYTES = 16 * 2**20
+"""Most that is read of printed text or of a result file."""
+FIRST_CHECKPOINT_SECONDS = 10.0
+"""Unless the user sets an interval, the least time before a run's first checkpoint, and between two."""
 
 
 class Unusable(Exception):

@@ -46,7 +46,7 @@ from typing import IO, TYPE_CHECKING, NoReturn, cast
 
 from . import forking, opened
 from .answering import after_child, answer, finish_and_exit, prepare_forks, send
-from .calling.head_start import HEAD_START, import_libraries_and_wait
+from .calling.head_start import import_libraries_and_wait
 from .calling.loading import ImportedTwice
 from .ending import (
     Files,
@@ -57,7 +57,7 @@ from .ending import (
 from .libraries import SHARE_AT, copy, import_from_copy
 from .messages import Description, Request, Response
 from .position import share_position
-from .protocol import PACKAGE_FOLDER, PRINTED
+from .protocol import HEAD_START, PACKAGE_FOLDER, PRINTED
 from .python_model import PythonModel
 from .system.processes import IS_UNIX
 from .target import Target

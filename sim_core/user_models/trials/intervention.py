@@ -23,7 +23,7 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.early_warnings import note_early, warn_early
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, values_of
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
+from quorumlab.sim_core.user_models.model_process.protocol import APPLY
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
@@ -115,8 +115,10 @@ def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
 
 def _assigned(settings: ExternalSettings) -> dict[str, Any]:
     """Return the values that an intervention assigns, by their paths."""
-    if settings.intervention.get(APPLY):
+    if not settings.intervention or settings.intervention.get(APPLY):
         return {}
+    from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
+
     return dict(assignments(values_of(settings.intervention)))
 
 
@@ -133,6 +135,8 @@ def _tried(
     A trial that has passed serves all purposes. Any other is repeated for the check, because the
     settings of a binding may lack parameters, or have values that no point has.
     """
+    from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
+
     names = [path for path, _ in assignments(values_of(settings.intervention))]
     function = settings.intervention.get(APPLY)
     key = repr([SECTION, settings.program, settings.frozen, function, names, members])

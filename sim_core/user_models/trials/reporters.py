@@ -31,9 +31,8 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.reporters import KEY
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
-from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.model_process.protocol import REPORTERS_KEY, Values
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
@@ -58,10 +57,10 @@ def expect_working(settings: ExternalSettings, loaded: LoadedModel) -> None:
     """
     if settings.collect.reporters is None:
         return
-    key = repr([KEY, settings.program, settings.frozen, settings.collect])
+    key = repr([REPORTERS_KEY, settings.program, settings.frozen, settings.collect])
     objection = current_planning_cache().once(key, partial(_objection, settings, loaded))
     if objection is not None:
-        raise ConfigurationError(objection.removeprefix(f"{KEY}: "), key=KEY)
+        raise ConfigurationError(objection.removeprefix(f"{REPORTERS_KEY}: "), key=REPORTERS_KEY)
 
 
 def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
@@ -73,7 +72,7 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
     try:
         short_run(settings, loaded, "the reporters")
     except ModelFailed as error:
-        if str(error).startswith(KEY):
+        if str(error).startswith(REPORTERS_KEY):
             return loaded.explained(error)
         LOG.info("the reporters are not checked ahead: %s", error)  # the runs say why they fail
     return None

@@ -11,8 +11,7 @@ import numpy as np
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
-from quorumlab.sim_core.user_models.model_process.reading.agent_tables import LAST_ONLY
-from quorumlab.sim_core.user_models.model_process.reading.kept_tables import MAX_BYTES
+from quorumlab.sim_core.user_models.model_process.protocol import LAST_ONLY, MAX_TABLE_BYTES
 from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
@@ -66,7 +65,7 @@ class ExternalRecording(Recording):
         may_end = binding_of(settings).can_end
         kept, whole, least = sizes.tolist()
         return TableSizes(
-            kept, whole, least, sent / MAX_BYTES, tuple(shortened), bool(every), may_end
+            kept, whole, least, sent / MAX_TABLE_BYTES, tuple(shortened), bool(every), may_end
         )
 
 

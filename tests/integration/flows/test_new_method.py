@@ -32,10 +32,6 @@ ANSWER, WARNING = "y is 0 between 1.375 and 1.4375", "there may be further roots
 class Bisection(Method):
     """Finds where y rises through 0, for x from 0 to 2."""
 
-    @classmethod
-    def applies_to(cls, config):
-        return config.experiment.name == "root"
-
     def first_round(self, points):
         return Round(points or [self.point(0), self.point(2)])
 
@@ -83,7 +79,7 @@ def test_bisection_runs_resumes_and_appears_in_every_output(tmp_path, monkeypatc
 
     calls, next_round = [], Bisection.next_round
     install(monkeypatch, model)
-    monkeypatch.setattr(choice, "KINDS", [Kind(Bisection), *choice.KINDS])
+    monkeypatch.setattr(choice, "_basic_kind", lambda _: Kind(Bisection))
     monkeypatch.chdir(tmp_path)
     study = "model=scripted", "experiment.name=root", "experiment.replicates=1", "executor=inline"
     with monkeypatch.context() as patch:

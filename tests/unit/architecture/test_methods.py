@@ -5,11 +5,14 @@ from dataclasses import fields
 import pytest
 
 from quorumlab.sim_core.methods.base import Method
-from quorumlab.sim_core.methods.choice import KINDS
+from quorumlab.sim_core.methods.calibration.kind import CALIBRATION
 from quorumlab.sim_core.methods.kind import Kind
+from quorumlab.sim_core.methods.search.kind import SEARCH
+from quorumlab.sim_core.methods.sensitivity.kind import SENSITIVITY_ANALYSIS
+from quorumlab.sim_core.methods.sweep.kind import SWEEP
 from quorumlab.sim_core.methods.until.kind import UNTIL
 
-REQUIRED = {"applies_to", "next_round", "conclude"}
+REQUIRED = {"next_round", "conclude"}
 OPTIONAL = {"traits", "identity", "first_round", "is_complete"}
 
 
@@ -22,7 +25,11 @@ def test_method_has_three_required_members_and_few_others():
     assert members(Method) == REQUIRED | OPTIONAL
 
 
-@pytest.mark.parametrize("kind", [*KINDS, UNTIL], ids=lambda kind: kind.method.__name__)
+@pytest.mark.parametrize(
+    "kind",
+    [CALIBRATION, SEARCH, SENSITIVITY_ANALYSIS, SWEEP, UNTIL],
+    ids=lambda kind: kind.method.__name__,
+)
 def test_no_kind_adds_a_member_that_the_engine_could_come_to_rely_on(kind):
     default = Kind(Method)
     for part in fields(Kind):

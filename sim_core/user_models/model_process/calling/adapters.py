@@ -30,7 +30,7 @@ from typing import Any, NamedTuple
 
 from ..hooks import is_from
 from ..messages import Request
-from ..protocol import Unusable, Values
+from ..protocol import NOT_STEPPED, Unusable, Values
 from ..reading.attributes import optional
 from ..reading.mesa_names import private
 from . import arguments
@@ -51,8 +51,6 @@ from .loading import find
 from .source import names_in, returned_names
 from .stepping import Stepper
 
-NOT_STEPPED = "simulation.steps: "
-"""The start of the error for a function that returns nothing that can be stepped."""
 OBJECT_NAMES = ("self", "this")
 
 

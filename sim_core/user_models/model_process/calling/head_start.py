@@ -26,8 +26,6 @@ from ..messages import Response
 from ..protocol import Unusable
 from .loading import import_root, loaded_files
 
-HEAD_START = "QUORUMLAB_HEAD_START"
-"""Variable that asks for the pause."""
 Reply = Callable[[Response], None]
 """Sends a response, and waits for the next request."""
 

@@ -26,14 +26,12 @@ from functools import reduce
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..hooks import is_from
-from ..protocol import Unusable, Values
+from ..protocol import APPLY, Unusable, Values
 from ..reading.collections_log import catch_up
 from .named_modules import module_in
 
 if TYPE_CHECKING:
     from .stepping import Stepper
-
-APPLY = "apply"
 
 
 class NoSuchAttribute(Unusable):

@@ -37,12 +37,11 @@ import inspect
 from collections.abc import Callable, Collection
 from typing import Any
 
-from ..protocol import Unusable, Values, format_error
+from ..protocol import REPORTERS_KEY, Unusable, Values, format_error
 from ..reading.kept_tables import keep, tables_in
 from ..reading.report import Report, listed
 from .named_modules import module_in
 
-KEY = "collect.reporters"
 Functions = dict[str, Callable[..., Any]]
 
 
@@ -50,7 +49,7 @@ class BadReporter(Unusable):
     """The file of reporters has a fault, and the model has none."""
 
     def __init__(self, problem: str) -> None:
-        super().__init__(f"{KEY}: {problem}")
+        super().__init__(f"{REPORTERS_KEY}: {problem}")
 
 
 def reporters_in(file: str, folder: str) -> Functions:

@@ -48,7 +48,7 @@ from ..forking import output_of_fork
 from ..generators import generator_states, set_generator_states, state_of
 from ..hooks import counters_of_mesa
 from ..messages import Request, Response
-from ..protocol import Unusable, Values, doubt
+from ..protocol import FIRST_CHECKPOINT_SECONDS, Unusable, Values, doubt
 from ..reading.collections_log import DATA, lacks_earlier_values
 from ..reading.collectors import collectors_of
 from ..system.processes import seconds_of_children
@@ -62,8 +62,6 @@ from .relocation import place, relocated
 from .spatial_index import refusing_emptied
 
 CHECKED_STEPS = 3
-FIRST_SECONDS = 10.0
-"""Unless the user sets an interval, the least time before a run's first checkpoint, and between two."""
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
 AHEAD_SECONDS = 0.5
@@ -97,7 +95,7 @@ class Schedule:
         self.horizon = horizon
         self.warm_up_end = warm_up_end
         self._began = now
-        self._due = now + FIRST_SECONDS
+        self._due = now + FIRST_CHECKPOINT_SECONDS
         self._cost = 0.0
 
     def checkpoint_after(self, step: int, now: float) -> int | None:
@@ -112,13 +110,13 @@ class Schedule:
         if self.every:
             due = min(step - step % self.every + self.every, self.horizon)
             return due if due <= end else None
-        is_long = now - self._began >= max(FIRST_SECONDS, self._cost / TIME_SHARE)
+        is_long = now - self._began >= max(FIRST_CHECKPOINT_SECONDS, self._cost / TIME_SHARE)
         return end if now >= self._due or (end == self.horizon and is_long) else None
 
     def taken(self, began: float, now: float) -> None:
         """Note how long a snapshot has taken, which decides when the next one is due."""
         self._cost = now - began
-        self._due = now + max(FIRST_SECONDS, self._cost / TIME_SHARE)
+        self._due = now + max(FIRST_CHECKPOINT_SECONDS, self._cost / TIME_SHARE)
 
 
 def run_steps(

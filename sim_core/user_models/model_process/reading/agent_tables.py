@@ -26,15 +26,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Any, NamedTuple
 
-from ..protocol import Values, doubt
+from ..protocol import LAST_ONLY, MAX_TABLE_BYTES, Values, doubt
 from .collected_agents import CollectedAgents, frozen
 from .collections_log import notes_of, notes_on_agents, types_of
 from .columns import Repeated, compact, estimated_bytes
-from .kept_tables import MAX_BYTES, TOO_LARGE, Table
+from .kept_tables import TOO_LARGE, Table
 from .report import Report
 
 KEYS = ("step", "agent", "agent_type")
-LAST_ONLY = -1
 
 
 class Block(NamedTuple):
@@ -100,7 +99,7 @@ class Members:
         size = 8 * len(ids) + sum(map(estimated_bytes, (ids, types, *columns.values())))
         self._bytes = {**self._bytes, name: self._bytes.get(name, 0) + size}
         # The limit counts Base64, which takes four bytes for three.
-        if self._bytes[name] > MAX_BYTES * 3 // 4:
+        if self._bytes[name] > MAX_TABLE_BYTES * 3 // 4:
             self.too_large |= {name}
             del self.tables[name]
 

@@ -6,12 +6,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-from ..protocol import MAX_LINE_BYTES, Values, doubt
+from ..protocol import MAX_TABLE_BYTES, Values, doubt
 from .columns import Encoder, as_text
 from .report import MAX_DEPTH, MAX_NESTED, Report, fields_of
 
-MAX_BYTES = MAX_LINE_BYTES * 3 // 4
-"""The limit of all tables of a run, in Base64. They must fit into one response."""
 MAX_TABLES = 50
 MAX_COLUMNS = 2_000
 SCALARS = (int, float, str, bool, type(None))
@@ -19,7 +17,7 @@ RAGGED = doubt("ragged-table", "The table {subject} is not kept, as its columns 
 TOO_LARGE = doubt(
     "table-too-large",
     f"The table {{subject}} is not kept: a run may have {MAX_TABLES} tables of "
-    f"{MAX_BYTES * 3 // 4 >> 20} MiB in all",
+    f"{MAX_TABLE_BYTES * 3 // 4 >> 20} MiB in all",
     advice="Keep fewer steps with collect.every=N.",
 )
 AS_TEXT = doubt(
@@ -128,7 +126,7 @@ def _keep(report: Report, name: str, table: Table) -> None:
     encoders = {key: Encoder() for key in table.columns}
     columns = {as_text(key): encoders[key].encode(each) for key, each in table.columns.items()}
     size = sum(each.n_bytes for each in encoders.values())
-    room = MAX_BYTES - sum(each["bytes"] for each in report.records.values())
+    room = MAX_TABLE_BYTES - sum(each["bytes"] for each in report.records.values())
     if size > room or len(report.records) >= MAX_TABLES:
         report.warn(TOO_LARGE | {"subjects": [name]})
         return

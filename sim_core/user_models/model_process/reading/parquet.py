@@ -13,8 +13,6 @@ from ..protocol import Values
 from .report import Report
 from .tables import columns_under_header
 
-PARQUET_SUFFIXES = (".parquet", ".pq")
-
 
 def can_read_parquet() -> bool:
     """Return whether PyArrow is installed, without importing it."""

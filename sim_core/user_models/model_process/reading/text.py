@@ -31,20 +31,18 @@ from typing import Any, Optional
 
 from .. import opened
 from ..ending import flush_files
-from ..protocol import Unusable, Values, doubt
+from ..protocol import MAX_TEXT_BYTES, PARQUET_SUFFIXES, Unusable, Values, doubt
 from ..system.descriptors import read_at
 from .kept_tables import Table, keep, tables_in
-from .parquet import PARQUET_SUFFIXES, parquet_columns, parquet_table
+from .parquet import parquet_columns, parquet_table
 from .report import MAX_NESTED, Report
 from .tables import IS_NUMBER, blank_separated, csv_columns, csv_table, numbers_in
 from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
 
 Patterns = Optional[Mapping[str, str]]
 """The setting `collect.patterns`."""
-MAX_BYTES = 16 * 2**20
-"""Most that is read of printed text or of a result file."""
 OUTPUT_CUT = doubt(
-    "output-cut", f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read."
+    "output-cut", f"Only the last {MAX_TEXT_BYTES >> 20} MiB of the model's output were read."
 )
 MAX_LINE = 1_000
 SEPARATOR = re.compile(r":?=|(?<!\d):|:(?!\d\d)")
@@ -79,7 +77,7 @@ R_VECTOR = re.compile(rf"(?:\[\d+\](?: +(?:{NUMBER}|NA))+\s*)+", re.IGNORECASE)
 def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns = None) -> Values:
     """Return the values in an open file of printed text, from a position on."""
     size = os.fstat(descriptor).st_size
-    first = max(start if start <= size else 0, size - MAX_BYTES)
+    first = max(start if start <= size else 0, size - MAX_TEXT_BYTES)
     text = read_at(descriptor, size - first, first).decode(errors="replace")
     if first != start:
         report.warn(OUTPUT_CUT)
@@ -271,7 +269,7 @@ class ResultFile:
         self.old_content = b""
         if (self.folder / pattern).is_file():
             with opened.unnoticed(), (self.folder / pattern).open("rb") as file:
-                self.old_content = file.read(MAX_BYTES)
+                self.old_content = file.read(MAX_TEXT_BYTES)
 
     @classmethod
     def of(cls, collect: Values) -> ResultFile | None:
@@ -298,8 +296,8 @@ class ResultFile:
                 "vary"
             )
         (path,) = written
-        if path.stat().st_size > MAX_BYTES:
-            raise Unusable(f"{key} is larger than {MAX_BYTES >> 20} MiB: write a summary")
+        if path.stat().st_size > MAX_TEXT_BYTES:
+            raise Unusable(f"{key} is larger than {MAX_TEXT_BYTES >> 20} MiB: write a summary")
         if not self._may_be_extended(path):
             opened.note_output(path)
         try:
