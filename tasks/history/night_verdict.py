@@ -6,18 +6,16 @@ import time
 from collections.abc import Sequence
 from enum import StrEnum
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from pydantic import BaseModel, Field
 
 from quorumlab.sim_core.analysis.comparison.formatting import some
+from quorumlab.sim_core.analysis.references import Held
+from quorumlab.sim_core.analysis.regression import NO_DIRECTION, NOT_RULED_OUT
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.messages import listed
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.analysis.references import Held
 
 FILE = "regression.json"
 FIGURE = "regression.png"
@@ -139,8 +137,6 @@ class Night(BaseModel, frozen=True):
             return []
         if not self.others:
             return ["No result could be compared"]
-        from quorumlab.sim_core.analysis.regression import NO_DIRECTION
-
         undirected = [note for note in self.notes if note.startswith(NO_DIRECTION)]
         return [". ".join(["No result is worse by more than the smallest effect", *undirected])]
 
@@ -157,8 +153,6 @@ class Night(BaseModel, frozen=True):
             if self.speed_undecided
             else ""
         )
-        from quorumlab.sim_core.analysis.regression import NOT_RULED_OUT
-
         sections: dict[str, Sequence[str]] = {
             "Notes": [note for note in self.notes if not note.startswith(NOT_RULED_OUT)],
             "Speed": [*self.slower, *self.speed, *filter(None, [undecided])],

@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING
 
+from quorumlab.sim_core.analysis.bands import Bands
 from quorumlab.sim_core.analysis.comparison.claims import Claim
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.spans import span_notes
 from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.analysis.bands import Bands
 
 MAX_CURVES = 3
 MAX_SPANS = 3
