@@ -142,6 +142,7 @@ nav:
       - reference/python-models.md
       - reference/timing.md
       - reference/results.md
+      - reference/figures.md
       - reference/run-tables.md
       - reference/recovery.md
       - reference/archives.md
