@@ -148,6 +148,7 @@ nav:
       - reference/archives.md
       - reference/ledger.md
       - reference/services.md
+      - reference/scheduled-studies.md
       - reference/clusters.md
       - reference/errors.md
       - reference/limits.md
