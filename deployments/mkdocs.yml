@@ -94,7 +94,7 @@ plugins:
 
 nav:
   - Start:
-      - Contents: index.md
+      - Installation and contents: index.md
       - tutorial/first-experiment.md
       - tutorial/your-own-model.md
       - tutorial/figures.md
