@@ -94,7 +94,7 @@ plugins:
 
 nav:
   - Start:
-      - Contents: index.md
+      - Installation and contents: index.md
       - tutorial/first-experiment.md
       - tutorial/your-own-model.md
       - tutorial/figures.md
@@ -142,11 +142,13 @@ nav:
       - reference/python-models.md
       - reference/timing.md
       - reference/results.md
+      - reference/figures.md
       - reference/run-tables.md
       - reference/recovery.md
       - reference/archives.md
       - reference/ledger.md
       - reference/services.md
+      - reference/scheduled-studies.md
       - reference/clusters.md
       - reference/errors.md
       - reference/limits.md
