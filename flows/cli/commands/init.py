@@ -214,8 +214,7 @@ def _user_model_files(
             "sweep.yaml", name=name, study=study, source=source, settings=yaml_text(sweep)
         )
     else:
-        example = {"sweep": "parameters.NAME: 1,2,3", **_first_question(defaults)}
-        study_file = _render("study.yaml", name=name, study=study, **example)
+        study_file = _render("study.yaml", name=name, study=study, **_first_question(defaults))
     return {
         f"conf/model/{name}.yaml": model_file,
         f"conf/study/{study}.yaml": study_file,
