@@ -1,6 +1,6 @@
-"""Find out how the results of a sweep depend on its factors, and say only what holds.
+"""Find out how the results of a sweep depend on its factors, and report only supported claims.
 
-Verdicts against a baseline are no answer to a sweep of 36 points. The user wants to read "deaths
+Verdicts against a baseline do not summarize a sweep of 36 points. The user wants to read "deaths
 fall with dose, mostly between 2 and 4, but only where treated is true". Every part of such a
 sentence is a claim that noise or averaging can make false. So tests first decide *whether* a factor
 matters, and only then do milder checks describe *how*. See docs/explanation/statistics.md, under
@@ -9,30 +9,34 @@ matters, and only then do milder checks describe *how*. See docs/explanation/sta
 Terms
 -----
 
-- A *level* is a value of a factor. A *level code* is its place among the factor's levels, from 0,
+- A *level* is a value of a factor. A *level code* is its index among the factor's levels, from 0,
   as in a categorical of pandas. `codes` always means level codes here.
-- A *cell* is a combination of levels that has a point. A *line* is the cells that differ in one factor
-  alone, and a *block* is the lines of a factor that can be compared (`lines`). Points form a *grid* if
-  most of them lie on lines, so a union of grids counts too. Other points are *scattered*.
+- A *cell* is a combination of levels that has a point. A *line* is a set of cells that differ in
+  only one factor, and a *block* is a set of comparable lines of a factor (`lines`). Points form a
+  *grid* if most of them lie on lines, so a union of grids counts too. Other points are *scattered*.
 - An *effect* belongs to one factor, or to a pair of factors that *interact*. It is *shown* if it is
   a finding. The factors that a factor interacts with are its *partners*.
-- A `Response` holds the effects on one outcome, and a `Sweep` all responses (`effect`).
-- A *curve* is the means over one factor. A *slice* is the curve at fixed levels of some other
-  factors. Where such a factor is *fine*, with nine numbers or more, a slice is a *range* of them.
+- A `Response` holds the effects on one outcome, and a `Sweep` holds all responses (`effect`).
+- A *curve* consists of the means at the levels of one factor. A *slice* is the curve at fixed
+  levels of some other factors. If such a factor is *fine*, with nine or more numeric levels, a
+  slice covers a *range* of its levels.
 
 The order of events
 -------------------
 
 1. `layout` finds the factors, and decides whether the points are a grid or scattered. `scenarios`
    makes the parts of a study a factor.
-2. `analysis.sweep_of` has each outcome tested: block by block by `grid`, with the weights of `contrasts` and the
-   noise of `estimates`, or else by `scattered`. `two_groups` looks for runs that split in two.
-3. `analysis` adjusts the p-values of all effects as one family, and withdraws the shapes of those
-   that fail.
-4. When a sentence on a grid is needed, `slices` decides what may be claimed. It asks `shapes`
-   whether a curve rises or peaks, `thresholds` where it changes, and `curve_checks` whether each
-   slice agrees. The claims are values (`curve_claims`), and `joining` says in which block each holds.
-5. `clauses` words the claims, and `sentences` joins them. `../sweep_answer.py` chooses among those.
+2. `analysis.sweep_of` tests each outcome. `grid` tests a grid block by block, with the weights from
+   `contrasts` and the noise from `estimates`, and `scattered` tests scattered points. `two_groups`
+   looks for runs that split into two groups.
+3. `analysis` adjusts the p-values of all effects as one family, and withdraws the shapes of the
+   effects that are no longer significant.
+4. When a sentence about a grid is needed, `slices` decides which claims are supported. It asks
+   `shapes` whether a curve rises or peaks, `thresholds` where the curve changes, and `curve_checks`
+   whether each slice agrees. The claims are value objects (`curve_claims`), and `joining` states
+   the block in which each claim holds.
+5. `clauses` puts the claims into words, and `sentences` joins the clauses. `../sweep_answer.py`
+   chooses among the sentences.
 
 For example, `dose` has the levels 0 to 5, and helps only if `treated` is true. Step 2 finds that the
 two factors interact. Step 4 therefore looks at two slices, of which one is flat and one rises. The

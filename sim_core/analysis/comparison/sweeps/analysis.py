@@ -1,4 +1,4 @@
-"""Test how each outcome of a sweep depends on the factors, and adjust all those tests as one family.
+"""Test how each outcome of a sweep depends on the factors, and adjust the tests as one family.
 
 `grid.py` and `scattered.py` look at one outcome at a time, so the shapes that they return are
 provisional. `_adjusted` then sees all p-values, and withdraws the shape of each effect that fails.
@@ -45,7 +45,14 @@ MAX_REGRESSIONS = 10
 def sweep_of(
     layout: Layout, columns: Sequence[Column], smallest: SmallestEffect, horizon: int
 ) -> Sweep | None:
-    """Return how metrics depend on the factors, in the order of `columns`."""
+    """Return how metrics depend on the factors, in the order of `columns`.
+
+    Args:
+        layout: The factors, and their levels at each point.
+        columns: The values of each metric. Columns without finite values are ignored.
+        smallest: The smallest effect that matters.
+        horizon: The limit on the number of steps of a run.
+    """
     columns = [column for column in columns if column.finite]
     if not any(column.outcome for column in columns):
         return None
@@ -75,19 +82,23 @@ def sweep_of(
         responses.append(
             Response(column, tuple(effects), None, groups, fit, surface, limit, tuple(blocks))
         )
-    adjusted = (_with_companions(layout, e) for e in _adjusted(responses, columns[0].alpha))
+    adjusted = (
+        _with_companions(layout, effect) for effect in _adjusted(responses, columns[0].alpha)
+    )
     responses = [_with_next(layout, response, adjusted) for response in responses]
-    told = [response for response in responses if response.column.outcome]
-    told.sort(key=lambda response: response.constant is not None and not response.has_finding)
-    told[1:] = map(_without_idle_groups, told[1:])
-    # Where one outcome splits, those that follow from it do too. That is said once.
-    later = [response for response in told if response.groups][1:]
-    told = [
-        replace(r, groups=None) if any(r is x for x in later) and not r.has_sentence else r
-        for r in told
+    reported = [response for response in responses if response.column.outcome]
+    reported.sort(key=lambda response: response.constant is not None and not response.has_finding)
+    reported[1:] = map(_without_idle_groups, reported[1:])
+    # If one outcome splits into two groups, the outcomes derived from it do too. Report this once.
+    later_with_groups = [response for response in reported if response.groups][1:]
+    reported = [
+        replace(response, groups=None)
+        if any(response is other for other in later_with_groups) and not response.has_sentence
+        else response
+        for response in reported
     ]
     further = tuple(response for response in responses if not response.column.outcome)
-    return Sweep(layout, tuple(told), tuple(skipped), further)
+    return Sweep(layout, tuple(reported), tuple(skipped), further)
 
 
 def _tests_of(response: Response) -> list[FactorEffect]:
@@ -95,10 +106,13 @@ def _tests_of(response: Response) -> list[FactorEffect]:
 
 
 def _with_next(layout: Layout, response: Response, effects: Iterator[FactorEffect]) -> Response:
-    """Return a response in which the next effects take the places of its `_tests_of`."""
+    """Return the response with its `_tests_of` replaced by the next items of `effects`."""
     if response.surface is None:
         return replace(response, effects=tuple(islice(effects, len(response.effects))))
-    blocks = [replace(b, effects=tuple(islice(effects, len(b.effects)))) for b in response.blocks]
+    blocks = [
+        replace(block, effects=tuple(islice(effects, len(block.effects))))
+        for block in response.blocks
+    ]
     summary = summary_of(layout, response.metric, blocks)
     return replace(response, effects=tuple(summary), blocks=tuple(blocks))
 
@@ -106,7 +120,7 @@ def _with_next(layout: Layout, response: Response, effects: Iterator[FactorEffec
 def _may_have_groups(column: Column) -> bool:
     """Return whether to look for two groups of runs in an outcome.
 
-    A spread or the time of a peak splits wherever its metric does, and saying so once is enough.
+    A spread or the time of a peak splits wherever its metric does, and one report is enough.
     """
     if column.outcome is None or column.is_binary:
         return False
@@ -132,7 +146,10 @@ def _with_companions(layout: Layout, effect: FactorEffect) -> FactorEffect:
 
 
 def _absent(layout: Layout, column: Column) -> Iterator[FactorEffect]:
-    """Yield the effects on a constant. An event that never occurred may still differ in its chance."""
+    """Yield the effects on a constant metric.
+
+    The probability of an event that never occurred may still depend on the factors.
+    """
     is_known = [label in column.finite for label in layout.labels]
     for factor, codes in zip(layout.factors, layout.codes[is_known].T, strict=True):
         is_zero = bool(np.ptp(codes)) and not column.is_binary
@@ -141,7 +158,7 @@ def _absent(layout: Layout, column: Column) -> Iterator[FactorEffect]:
 
 
 def _smallest(column: Column, smallest: SmallestEffect) -> float | None:
-    if column.outcome and column.outcome.is_time:  # a share of the year 2030 means nothing
+    if column.outcome and column.outcome.is_time:  # a percentage of the year 2030 is meaningless
         return None
     runs = np.concatenate([*column.finite.values()])
     return smallest.of(
@@ -153,34 +170,36 @@ def _smallest(column: Column, smallest: SmallestEffect) -> float | None:
 
 
 def _adjusted(responses: Sequence[Response], alpha: float) -> Iterator[FactorEffect]:
-    """Yield all effects with Holm's p-values, and without the shapes that these no longer support.
+    """Yield all effects with Holm's p-values, and withdraw the shapes that lose their support.
 
-    Two kinds of effect that fail are still reported, as `unconfirmed`. One is far above the scatter
-    of two or three replicates. The other is significant by itself, in one of the first outcomes,
-    and its factor is known to matter for another outcome. So a factor without any effect gains no
-    finding.
+    An effect that is no longer significant is still reported, as `unconfirmed`, in two cases:
+
+    - The effect is far above the scatter of two or three replicates.
+    - The effect is significant before the adjustment, belongs to one of the first outcomes, and its
+      factor is known to matter for another outcome. A factor without any effect thus gains no
+      finding.
     """
     effects = [effect for response in responses for effect in _tests_of(response)]
     places = [response.column.place for response in responses for _ in _tests_of(response)]
-    adjusted = holm_with_priority([effect.p for effect in effects], places)
-    every = list(zip(effects, places, adjusted, strict=True))
-    known = {
+    adjusted_p_values = holm_with_priority([effect.p for effect in effects], places)
+    tests = list(zip(effects, places, adjusted_p_values, strict=True))
+    significant_factors = {
         effect.factors
-        for effect, place, p in every
+        for effect, place, p in tests
         if p is not None and p < alpha and place is not None
         if effect.is_shown and not effect.is_small and len(effect.factors) == 1
     }
-    for effect, place, p in every:
+    for effect, place, p in tests:
         if p is None or effect.p is None or p < alpha:
             yield replace(effect, p_holm=p)
             continue
         is_early = place is not None and place < EQUAL_OUTCOMES
-        is_likely = is_early and effect.factors in known and effect.p < alpha / 2
-        is_told = (effect.is_plain or is_likely) and effect.is_shown and not effect.is_small
+        is_likely = is_early and effect.factors in significant_factors and effect.p < alpha / 2
+        is_reported = (effect.is_plain or is_likely) and effect.is_shown and not effect.is_small
         yield replace(
             effect,
             p_holm=p,
             shape=Shape.NONE if effect.is_small else Shape.UNCLEAR,
-            unconfirmed=effect.shape if is_told else None,
+            unconfirmed=effect.shape if is_reported else None,
             cautions=(),
         )

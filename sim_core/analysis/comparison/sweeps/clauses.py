@@ -1,4 +1,7 @@
-"""The words for what one factor does, such as `rises with dose only where treated is true (60 to 100)`."""
+"""Put the effect of one factor into words.
+
+An example is `rises with dose only where treated is true (60 to 100)`.
+"""
 
 from __future__ import annotations
 
@@ -58,19 +61,25 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
     if claim.is_average:
         words += " on average"
     if claim.where:
-        conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
-        # A claim that stands alone leaves the other slices open.
+        conditions = " and ".join(
+            condition_in_words(layout, condition) for condition in claim.where
+        )
+        # A single claim says nothing about the other slices.
         where = "only where" if claim.is_only_there else "where" if is_brief else "at least where"
         words += f" {where} {conditions}"
     parts = [f"{words} ({aside})" if aside else words]
     if is_brief:
         return parts[0]
-    # "mostly between" says enough about a flat stretch that ends where the jump begins.
-    edges = [(s.start, s.end) for s in claim.stretches if s.part == Part.MOSTLY_BETWEEN]
+    # "mostly between" already implies a flat stretch that ends where the jump begins.
+    edges = [
+        (stretch.start, stretch.end)
+        for stretch in claim.stretches
+        if stretch.part == Part.MOSTLY_BETWEEN
+    ]
     parts += [
-        _stretch(factor, each)
-        for each in claim.stretches
-        if not (each.part == Part.FLAT_UP_TO and any(each.end == start for start, _ in edges))
+        _stretch(factor, stretch)
+        for stretch in claim.stretches
+        if not (stretch.part == Part.FLAT_UP_TO and any(stretch.end == start for start, _ in edges))
     ]
     if claim.thresholds:
         first, last = claim.thresholds
@@ -79,21 +88,23 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
             f"and sooner where {partner.short_name} is {value_in_words(partner, first.level)} ({_stretch(factor, first.stretch)}) "
             f"than where it is {value_in_words(partner, last.level)} ({_stretch(factor, last.stretch)})"
         )
-    most = claim.strongest
-    if most is not None:
-        partner = layout.factor(most.factor)
-        span = " to ".join(distinct([most.start, most.end]))
+    strongest = claim.strongest
+    if strongest is not None:
+        partner = layout.factor(strongest.factor)
+        span = " to ".join(distinct([strongest.start, strongest.end]))
         parts.append(
-            f"and most where {partner.short_name} is {value_in_words(partner, most.level)} ({span})"
+            f"and most where {partner.short_name} is {value_in_words(partner, strongest.level)} ({span})"
         )
     return ", ".join(parts)
 
 
 def with_source_of_means(layout: Layout, claim: CurveClaim, means: str) -> str:
-    """Return a claim's quoted means, and where they hold if they come from only some of its lines."""
+    """Return a claim's quoted means, with their conditions if they come from only some lines."""
     if not (means and claim.quoted_where):
         return means
-    conditions = " and ".join(condition_in_words(layout, each) for each in claim.quoted_where)
+    conditions = " and ".join(
+        condition_in_words(layout, condition) for condition in claim.quoted_where
+    )
     return f"{means} where {conditions}"
 
 
@@ -106,14 +117,19 @@ def means_in_words(factor: Factor, claim: CurveClaim) -> str:
     means = distinct([mean.value for mean in claim.landmarks])
     levels = [mean.level for mean in claim.landmarks]
     if levels and (levels[0], levels[-1]) != (factor.levels[0], factor.levels[-1]):
-        means = [f"{mean} at {factor.text(x)}" for mean, x in zip(means, levels, strict=True)]
+        means = [
+            f"{mean} at {factor.text(level)}" for mean, level in zip(means, levels, strict=True)
+        ]
     return " to ".join(means)
 
 
 def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tuple[str, str]:
     values = distinct([mean.value for mean in claim.landmarks])
     name = factor.short_name
-    at = [f"{v} {factor.at(m.level)}" for v, m in zip(values, claim.landmarks, strict=True)]
+    located_means = [
+        f"{value} {factor.at(landmark.level)}"
+        for value, landmark in zip(values, claim.landmarks, strict=True)
+    ]
     slightly = " slightly" if is_small else ""
     if claim.shape in MONOTONE_SHAPES:
         overall = " overall" if claim.is_overall else ""
@@ -125,19 +141,24 @@ def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tu
         aside = form.format(*values) if values else ""
         return f"{claim.shape}{slightly} near {name} {factor.text(claim.turn)}", aside
     if claim.turn is not None and claim.where and not claim.is_only_there:
-        aside = f"{values[1]}, against {at[0]}" if values else ""
+        aside = f"{values[1]}, against {located_means[0]}" if values else ""
         highest = "is highest or nearly so" if claim.has_close_rival else "is highest"
         return f"{highest} with {name} {factor.text(claim.turn)}", aside
     verb = _without_direction(factor, has_waves=claim.has_waves)
-    ends = "from {} to {}".format(*at) if at else ""
+    ends = "from {} to {}".format(*located_means) if located_means else ""
     return f"{verb}{slightly} with {name}", means_of_parts(factor, claim) or ends
 
 
 def means_of_parts(factor: Factor, claim: CurveClaim) -> str:
-    """Return `69 in untouched, 59 in grazed, 42 in burnt`, or an empty string for any other factor."""
+    """Return the mean of each part of a study, or an empty string for any other factor.
+
+    An example is `69 in untouched, 59 in grazed, 42 in burnt`.
+    """
     means = claim.of_each_part
     texts = distinct([mean.value for mean in means]) if means else []
-    return ", ".join(f"{text} {factor.at(m.level)}" for text, m in zip(texts, means, strict=True))
+    return ", ".join(
+        f"{text} {factor.at(mean.level)}" for text, mean in zip(texts, means, strict=True)
+    )
 
 
 def _without_direction(factor: Factor, *, has_waves: bool) -> str:
@@ -179,9 +200,11 @@ def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
     (low, first) = claim.first
     (high, last) = claim.last
     side = "higher" if last > first else "lower"
-    conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
+    conditions = " and ".join(condition_in_words(layout, condition) for condition in claim.where)
     where = f"where {conditions} " if conditions else ""
-    if [each.factor for each in claim.where] == [partner.name]:  # the brackets give the two ends
+    if [condition.factor for condition in claim.where] == [
+        partner.name
+    ]:  # the brackets give the two ends
         where = ""
     return (
         f"{claim.shape} at a {side} {factor.short_name} as {partner.short_name} rises {where}"
@@ -193,16 +216,20 @@ def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
 def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
     """Return the predicate that names the highest or the lowest point."""
     factors = (layout.factors[axis] for axis in layout.order_of_sweep)
-    settings = ", ".join(f"{f.short_name} {f.text(extreme.settings[f.name])}" for f in factors)
-    most = "highest" if extreme.shape == Shape.PEAKS else "lowest"
-    return f"is {most} at {settings} ({plain(extreme.value)})"
+    settings = ", ".join(
+        f"{factor.short_name} {factor.text(extreme.settings[factor.name])}" for factor in factors
+    )
+    superlative = "highest" if extreme.shape == Shape.PEAKS else "lowest"
+    return f"is {superlative} at {settings} ({plain(extreme.value)})"
 
 
 def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -> str:
-    """Return the predicate for one factor of scattered points, where only its mean curve is known."""
+    """Return the predicate for one factor of scattered points, based on its mean curve alone."""
     factor = layout.factor(effect.factors[0])
     shape = effect.shape
-    interacts = any(len(e.factors) == 2 and factor.name in e.factors for e in response.shown)
+    interacts = any(
+        len(other.factors) == 2 and factor.name in other.factors for other in response.shown
+    )
     if shape in MONOTONE_SHAPES:
         words = f"{shape} with {factor.short_name}"
         if interacts:

@@ -1,7 +1,8 @@
-"""Questions about single curves of a grid, which `slices.py` asks before it makes a claim.
+"""Checks of single curves of a grid, which `slices.py` runs before it makes a claim.
 
-They describe an effect that a test has found already. So their error rates are milder than those of
-the tests, and were chosen with the oracle of claims (`tests/support/statistics/claims.py`).
+The checks describe an effect that a test has already found. Their error rates are therefore less
+strict than those of the tests. The rates were chosen with the test oracle for claims
+(`tests/support/statistics/claims.py`).
 """
 
 from __future__ import annotations
@@ -33,20 +34,23 @@ from quorumlab.sim_core.analysis.comparison.sweeps.thresholds import (
 from quorumlab.sim_core.analysis.events import ROUNDING
 
 SAME_HEIGHT = 0.08
-"""Two means are alike only within this share of their curve's range, however noisy they are."""
-# Shares of the range. With a setback of the first size, a curve rises "overall". With one of the
-# second size, it does not rise.
+"""Two means count as equal only within this share of their curve's range, whatever their noise."""
+# Shares of the curve's range. With a setback above `SETBACK`, a curve rises only "overall". With a
+# setback above `LARGE_SETBACK`, it does not count as rising.
 SETBACK = 0.1
 LARGE_SETBACK = 0.3
 
 NOTABLE = 0.05
-"""From this share of the largest slice's change on, a slice that is known to change is not called flat."""
+"""A slice is not flat if its change is significant and exceeds this share of the largest change."""
 SURE_TURN = 4.5
-"""The standard errors from which a small side of a turn is trusted."""
+"""The smaller side of a turn is trusted if it spans at least this many standard errors."""
 STEP_BACK = 0.005
-"""The error rate at which a moving turn is known to step back. The best of many values is luckier than one."""
+"""The significance level for a step back of a moving turn.
+
+It is strict because the best of many values gains more from chance than a single value does.
+"""
 WEAKER = 0.8
-"""A change is called largest in one slice only if it has at most this share of that size in another."""
+"""A change is called largest only if the change in another slice is below this share of it."""
 
 
 class Kind(NamedTuple):
@@ -63,22 +67,22 @@ def is_within(moves: Estimates, limit: float) -> bool:
 
 def p_of_any_change(curve: Curve) -> float:
     """Return the p-value of the test that all means of a curve are equal."""
-    n = len(curve.levels)
+    n_levels = len(curve.levels)
     is_ordered = curve.factor.is_number
-    sums = curve.judged.combined(contrasts(n, n, is_ordered=is_ordered))
+    sums = curve.judged.combined(contrasts(n_levels, n_levels, is_ordered=is_ordered))
     if sums.is_exact:
         return float(np.abs(sums.values).max() <= ROUNDING)
     return sums.p_of_all()
 
 
 def best_level(curve: Curve, shape: Shape) -> Any:
-    """Return the value with the lowest mean for a dip, and else that with the highest."""
+    """Return the level with the lowest mean for a dip, and otherwise the level with the highest."""
     values = curve.judged.values
     return curve.levels[int(values.argmin() if shape == Shape.DIPS else values.argmax())]
 
 
 def turn_of(curve: Curve, shape: Shape) -> Any:
-    """Return the value that a claim of this shape names, if it names one."""
+    """Return the level that a claim of this shape names, if any."""
     has_turn = shape in TURNS or (shape == Shape.DIFFERS and not curve.factor.is_number)
     return best_level(curve, shape) if has_turn else None
 
@@ -91,13 +95,13 @@ def without_doubtful_turn(curve: Curve, shape: Shape) -> Shape:
     if shape not in TURNS:
         return shape
     values = curve.judged.values
-    at = np.eye(len(curve.levels))
-    turn = at[curve.levels.index(best_level(curve, shape))]
-    sides = curve.judged.combined((turn - at[[0, -1]]).T)
+    one_hot = np.eye(len(curve.levels))
+    turn = one_hot[curve.levels.index(best_level(curve, shape))]
+    sides = curve.judged.combined((turn - one_hot[[0, -1]]).T)
     smaller = int(np.abs(sides.values).argmin())
     size = abs(sides.values[smaller])
     variance = sides.variances[smaller]
-    if not curve.surface.is_by_ratios:  # the noise of all moves is known better than that of one
+    if not curve.surface.is_by_ratios:  # the median variance of all moves is more reliable
         variance = max(variance, float(np.median(pairwise(curve.judged)[0].variances)))
     if size >= min(SURE_TURN * np.sqrt(variance), LARGE_SETBACK * np.ptp(values)):
         return shape
@@ -108,24 +112,31 @@ def without_doubtful_turn(curve: Curve, shape: Shape) -> Shape:
 def is_turn(
     curve: Curve, shape: Shape, level: Any, *, alpha: float = 0.05, most: float = SAME_HEIGHT
 ) -> bool:
-    """Return whether a value is the best of a curve, or too close to the best to tell them apart.
+    """Return whether a level is the best of a curve, or indistinguishable from the best.
 
-    Too close means within the margin at `alpha`, and within the share `most` of the curve's range.
+    Args:
+        curve: The curve to check.
+        shape: For a dip, the best level has the lowest mean. Otherwise it has the highest.
+        level: The level to compare with the best level.
+        alpha: The gap between the two means must be within the margin at this error rate.
+        most: The gap must also be within this share of the curve's range.
     """
     if level not in curve.levels:
         return False
-    at = np.eye(len(curve.levels))
+    one_hot = np.eye(len(curve.levels))
     judged = curve.judged
-    best, own = (at[curve.levels.index(each)] for each in (best_level(curve, shape), level))
-    gap = judged.combined((best - own)[:, None])
-    room = min(gap.margins(alpha)[0], most * np.ptp(judged.values))
-    return bool(abs(gap.values[0]) <= room + ROUNDING)
+    best, candidate = (
+        one_hot[curve.levels.index(compared)] for compared in (best_level(curve, shape), level)
+    )
+    gap = judged.combined((best - candidate)[:, None])
+    tolerance = min(gap.margins(alpha)[0], most * np.ptp(judged.values))
+    return bool(abs(gap.values[0]) <= tolerance + ROUNDING)
 
 
 def moves_steadily(curves: Sequence[Curve], shape: Shape) -> bool:
-    """Return whether the turns of some slices move one way, apart from steps back that may be noise.
+    """Return whether the turns of slices move in one direction, apart from steps back by noise.
 
-    The first and the last turn must be far apart: neither suits the other slice.
+    The first and the last turn must be so far apart that neither fits the other slice.
     """
     first, *_, last = (best_level(curve, shape) for curve in curves)
     if is_turn(curves[0], shape, last) or is_turn(curves[-1], shape, first):
@@ -141,7 +152,7 @@ def moves_steadily(curves: Sequence[Curve], shape: Shape) -> bool:
 
 
 def is_highest(curve: Curve, level: Any) -> bool:
-    """Return whether no value has a higher mean in the table, however small the difference."""
+    """Return whether no level has a higher mean in the table, however small the difference."""
     means = curve.means.values
     return level in curve.levels and bool(
         means[curve.levels.index(level)] >= means.max() - ROUNDING
@@ -149,19 +160,19 @@ def is_highest(curve: Curve, level: Any) -> bool:
 
 
 def confirms(curve: Curve, kind: Kind) -> bool:
-    """Return whether a slice shows a shape by itself, if not as surely as a finding must."""
+    """Return whether a slice shows a shape by itself, by a milder test than for a finding."""
     values = curve.judged.values
-    at = np.eye(len(curve.levels))
+    one_hot = np.eye(len(curve.levels))
     if kind.turn is not None:
         if not is_turn(curve, kind.shape, kind.turn):
             return False
-        top = at[curve.levels.index(kind.turn)]
+        top = one_hot[curve.levels.index(kind.turn)]
         sign = -1 if kind.shape == Shape.DIPS else 1
         others = [0, -1] if kind.shape in TURNS else [int(values.argmin())]
-        moves = curve.judged.combined(sign * (top - at[others]).T)
+        moves = curve.judged.combined(sign * (top - one_hot[others]).T)
     elif kind.shape in MONOTONE_SHAPES:
         sign = 1 if kind.shape == Shape.RISES else -1
-        moves = curve.judged.combined(sign * (at[-1] - at[0])[:, None])
+        moves = curve.judged.combined(sign * (one_hot[-1] - one_hot[0])[:, None])
         if curve.shape(0.05) in TURNS:
             return False
     else:
@@ -170,24 +181,24 @@ def confirms(curve: Curve, kind: Kind) -> bool:
 
 
 def contradicts(curve: Curve, kind: Kind, alpha: float) -> bool:
-    """Return whether a slice is known to go the other way, or to have its turn elsewhere."""
-    at = np.eye(len(curve.levels))
+    """Return whether a slice clearly has the opposite direction, or has its turn elsewhere."""
+    one_hot = np.eye(len(curve.levels))
     if kind.turn is not None and kind.turn in curve.levels:
-        claimed = at[curve.levels.index(kind.turn)]
-        rivals = at
+        claimed = one_hot[curve.levels.index(kind.turn)]
+        rivals = one_hot
     elif kind.shape in MONOTONE_SHAPES:
-        claimed = at[-1]
-        rivals = at[:1]
+        claimed = one_hot[-1]
+        rivals = one_hot[:1]
     else:
         return False
     sign = -1 if kind.shape in (Shape.DIPS, Shape.FALLS) else 1
     gaps = curve.judged.combined(sign * (rivals - claimed).T)
-    least = SAME_HEIGHT * np.ptp(curve.judged.values) + ROUNDING
-    return bool((gaps.values > np.maximum(gaps.margins(alpha / len(rivals)), least)).any())
+    min_size = SAME_HEIGHT * np.ptp(curve.judged.values) + ROUNDING
+    return bool((gaps.values > np.maximum(gaps.margins(alpha / len(rivals)), min_size)).any())
 
 
 def is_steady(curve: Curve, shape: Shape, alpha: float) -> bool:
-    """Return whether a rise or a fall has no notable setback, with the margin of an interval at `alpha`."""
+    """Return whether a rise or fall has no notable setback, allowing for the margin at `alpha`."""
     moves = pairwise(curve.judged)[0]
     setbacks = -moves.values if shape == Shape.RISES else moves.values
     return bool((setbacks + moves.margins(alpha)).max() <= SETBACK * np.ptp(curve.judged.values))
@@ -196,13 +207,14 @@ def is_steady(curve: Curve, shape: Shape, alpha: float) -> bool:
 def turns_back(curve: Curve, shape: Shape) -> bool:
     """Return whether a setback is too large for "overall", though too uncertain to name a turn.
 
-    Logarithms flatten a hump among the large means, as in 1, 150 and 45. So the means are asked too.
+    Logarithms flatten a hump among the large means, as in 1, 150 and 45, so the untransformed means
+    are checked too.
     """
     for means in (curve.judged, curve.means) if curve.surface.is_by_ratios else (curve.means,):
         moves = pairwise(means)[0]
         setbacks = -moves.values if shape == Shape.RISES else moves.values
-        least = np.maximum(moves.margins(0.1), LARGE_SETBACK * np.ptp(means.values))
-        if (setbacks > least).any():
+        min_size = np.maximum(moves.margins(0.1), LARGE_SETBACK * np.ptp(means.values))
+        if (setbacks > min_size).any():
             return True
     return False
 
@@ -210,11 +222,12 @@ def turns_back(curve: Curve, shape: Shape) -> bool:
 def thresholds_of(partner: str, curves: dict[Any, Curve], shape: Shape) -> tuple[Threshold, ...]:
     """Return the slice that changes first and the one that changes last, if they clearly differ.
 
-    The first must have done half of its change by the level after which the last does half of its
-    own. On a fine axis, the result is where each of them crosses half of its change. That is the
-    boundary of a phase diagram, so it is given at the partner's two ends if those clearly differ.
+    The first slice must complete half of its change by the level after which the last slice makes
+    half of its change. On a fine axis, the result gives the level at which each of the two slices
+    crosses half of its change. These levels trace the boundary of a phase diagram, so they are
+    given for the two ends of the partner's range if those ends clearly differ.
     """
-    changing = {level: c for level, c in curves.items() if confirms(c, Kind(shape))}
+    changing = {level: curve for level, curve in curves.items() if confirms(curve, Kind(shape))}
     if len(changing) < 2:
         return ()
     first, *_, last = changing
@@ -222,20 +235,26 @@ def thresholds_of(partner: str, curves: dict[Any, Curve], shape: Shape) -> tuple
         return _earliest_and_latest(partner, changing)
     ends = {level: changing[level] for level in (first, last)}
     has_order = changing[first].surface.layout.factor(partner).is_number
-    found = _earliest_and_latest(partner, ends) if has_order else ()
-    found = found or _earliest_and_latest(partner, changing)
-    return tuple(each._replace(stretch=crossing(changing[each.level])) for each in found)
+    thresholds = _earliest_and_latest(partner, ends) if has_order else ()
+    thresholds = thresholds or _earliest_and_latest(partner, changing)
+    return tuple(
+        threshold._replace(stretch=crossing(changing[threshold.level])) for threshold in thresholds
+    )
 
 
 def _earliest_and_latest(partner: str, changing: dict[Any, Curve]) -> tuple[Threshold, ...]:
     early, late = (
-        [Threshold(partner, x, found) for x, c in changing.items() if (found := half_way(c, part))]
+        [
+            Threshold(partner, level, stretch)
+            for level, curve in changing.items()
+            if (stretch := half_way(curve, part))
+        ]
         for part in (Part.HALF_BY, Part.HALF_AFTER)
     )
     if not early or not late:
         return ()
-    first = min(early, key=lambda each: each.stretch.end)
-    last = max(reversed(late), key=lambda each: each.stretch.start)
+    first = min(early, key=lambda threshold: threshold.stretch.end)
+    last = max(reversed(late), key=lambda threshold: threshold.stretch.start)
     if first.stretch.end > last.stretch.start:
         return ()
     # Two straight lines both have half of their change on each side of the middle.
@@ -253,22 +272,28 @@ def strongest_of(
     *,
     has_ranges: bool = False,
 ) -> Strongest | None:
-    """Return the slice in which the change between two places is largest, if another's is clearly smaller.
+    """Return the slice with the largest change, if the change in another slice is clearly smaller.
 
-    An inner one of several ranges must clearly beat both outer ones. It may else be any part of a plateau.
+    Args:
+        partner: The name of the factor that defines the slices.
+        curves: The curve at each value or range of the partner.
+        ends: The indices of the two levels between which the change is measured.
+        alpha: The significance level, which is divided by the number of slices.
+        has_ranges: Whether the slices are ranges. An inner range must then clearly exceed both
+            outer ranges, because it could otherwise be any part of a plateau.
     """
     levels = list(curves)
-    own = list(curves.values())
-    at = np.eye(len(own[0].levels))
-    weights = [curve.weights_of(at[ends[1]] - at[ends[0]]) for curve in own]
-    changes = own[0].surface.means.combined(np.array(weights).T)
+    slices = list(curves.values())
+    one_hot = np.eye(len(slices[0].levels))
+    weights = [curve.weights_of(one_hot[ends[1]] - one_hot[ends[0]]) for curve in slices]
+    changes = slices[0].surface.means.combined(np.array(weights).T)
     sizes = changes.values * np.sign(changes.values.sum())
-    most = int(sizes.argmax())
-    least = int(sizes.argmin())
-    pick = np.eye(len(sizes))
-    rivals = [least, 0, -1] if has_ranges and 0 < most < len(sizes) - 1 else [least]
-    gaps = changes.combined((pick[most] - pick[rivals]).T)
-    if sizes[least] >= WEAKER * sizes[most] or max(gaps.p_of_each()) >= alpha / len(sizes):
+    largest = int(sizes.argmax())
+    smallest = int(sizes.argmin())
+    slice_one_hot = np.eye(len(sizes))
+    rivals = [smallest, 0, -1] if has_ranges and 0 < largest < len(sizes) - 1 else [smallest]
+    gaps = changes.combined((slice_one_hot[largest] - slice_one_hot[rivals]).T)
+    if sizes[smallest] >= WEAKER * sizes[largest] or max(gaps.p_of_each()) >= alpha / len(sizes):
         return None
-    quoted = own[most].quoted(ends)
-    return Strongest(partner, levels[most], *quoted) if quoted else None
+    quoted = slices[largest].quoted(ends)
+    return Strongest(partner, levels[largest], *quoted) if quoted else None

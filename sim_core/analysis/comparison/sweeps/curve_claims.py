@@ -1,8 +1,8 @@
-"""The claims that a sentence about a grid is built from. `slices.py` makes them, and `clauses.py` words them.
+"""The claims that a sentence about a grid is built from.
 
-They are values with fields, so a test can check each against the formula of a surface. For example,
-"rises with dose only where treated is true" is a `CurveClaim` with the shape `RISES`, one `Condition`
-and `is_only_there`.
+`slices.py` makes the claims, and `clauses.py` puts them into words. Claims are value objects, so a
+test can check each claim against the formula of a surface. For example, "rises with dose only where
+treated is true" is a `CurveClaim` with the shape `RISES`, one `Condition` and `is_only_there`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class Condition(NamedTuple):
 
 
 class Strongest(NamedTuple):
-    """The value or `Range` of a partner at which a change is largest, with the means at its two ends."""
+    """The partner's value or `Range` with the largest change, and the means at both ends."""
 
     factor: str
     level: Any
@@ -36,7 +36,7 @@ class Strongest(NamedTuple):
 
 
 class Threshold(NamedTuple):
-    """Where the change happens at one value or `Range` of a partner."""
+    """The location of the change at one value or `Range` of a partner."""
 
     factor: str
     level: Any
@@ -53,12 +53,13 @@ class CurveClaim:
     is_only_there: bool = False
     """Whether the outcome is flat everywhere else."""
     is_average: bool = False
-    """Whether the shape is known only of the mean over the other factors."""
+    """Whether the shape is known only for the mean over the other factors."""
     is_overall: bool = False
-    """Whether a rise or fall is known only from end to end, and may have a setback on its way."""
+    """Whether a rise or fall is known only from end to end, and may have a setback in between."""
     turn: Any = None
-    """The value at which the curve peaks or dips. For a factor of texts, the value with the highest
-    mean.
+    """The value at which the curve peaks or dips.
+
+    For a non-numeric factor, this is the value with the highest mean.
     """
     has_close_rival: bool = False
     """Whether another value has a higher mean than `turn` in some slice, though not clearly so."""
@@ -66,23 +67,23 @@ class CurveClaim:
     """The means to quote: the ends and any turn, or else the lowest and the highest."""
     stretches: tuple[Stretch, ...] = ()
     thresholds: tuple[Threshold, ...] = ()
-    """The earliest and the latest threshold, if the change happens at other values in other slices."""
+    """The earliest and the latest threshold, if the slices change at different values."""
     strongest: Strongest | None = None
     has_waves: bool = False
     quoted_where: tuple[Condition, ...] = ()
-    """The lines from which `landmarks` come, if other lines of the claim lack one of these values."""
+    """The lines that `landmarks` come from, if other lines of the claim lack such a level."""
     of_each_part: tuple[Mean, ...] = ()
-    """If the factor is the parts of a study and they are few, the mean of each."""
+    """The mean of each part, if the factor's levels are a few parts of a study."""
 
     @property
     def conditions(self) -> set[str]:
-        """The other factors that its shape depends on."""
+        """The other factors that the claim's shape depends on."""
         return {condition.factor for condition in self.where}
 
     @property
     def partners(self) -> set[str]:
-        """The other factors that it names."""
-        named = {each.factor for each in self.thresholds}
+        """The other factors that the claim names."""
+        named = {threshold.factor for threshold in self.thresholds}
         return self.conditions | named | ({self.strongest.factor} if self.strongest else set())
 
 
@@ -101,7 +102,7 @@ class MovingTurn:
 
     @property
     def partners(self) -> set[str]:
-        """The other factors that it names."""
+        """The other factors that the claim names."""
         return {self.partner} | {condition.factor for condition in self.where}
 
     conditions = partners
@@ -125,9 +126,9 @@ class Description(NamedTuple):
     claims: dict[str, list[FactorClaim]]
     """The claims about each factor, with the strongest factor first."""
     extreme: Extreme | None
-    """The highest or lowest point. It is named in place of an optimum that does not hold everywhere."""
+    """The highest or lowest point, which replaces an optimum that does not hold everywhere."""
 
     def explains(self, pair: FactorEffect) -> bool:
         """Return whether a claim says how two factors interact."""
-        every = (claim for own in self.claims.values() for claim in own)
-        return any({*pair.factors} <= {claim.factor, *claim.partners} for claim in every)
+        all_claims = (claim for factor_claims in self.claims.values() for claim in factor_claims)
+        return any({*pair.factors} <= {claim.factor, *claim.partners} for claim in all_claims)

@@ -20,13 +20,14 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import Shape
 from quorumlab.sim_core.analysis.comparison.sweeps.surface import Surface
 from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of
 
-# See `is_plain`: the most replicates, and the p-value that independent runs would have.
+# For `is_plain`: the maximum number of replicates, and the p-value that independent runs would
+# have.
 FEW_SEEDS = 3
 PLAIN = 1e-4
 
 MAX_CURVES = 6
 """If the second factor has more values, a heat map is clearer."""
-# In the first figure: panels, and in each the styles of lines and the lines.
+# Limits of the first figure: the panels, and the line styles and lines in each panel.
 MAX_PANELS = 6
 MAX_DASHES = 4
 MAX_LINES = 9
@@ -34,9 +35,9 @@ MAX_LINES = 9
 SAME_AXIS = 30.0
 """Outcomes share a panel only if their sizes are within this ratio."""
 ALIKE = 0.9999
-"""The correlation from which two outcomes are the same in other units."""
+"""Above this correlation, two outcomes count as the same quantity in different units."""
 PRECEDENCE = 1.5
-"""A factor goes before the one that was swept before it if it is this many times as strong."""
+"""A factor is listed before a factor that was swept earlier if it is this many times as strong."""
 SUMMARIES = (".mean", ".min", ".max", ".std", ".count")
 """Entries that describe one thing in different ways, and are not meant to be compared."""
 OUTCOMES = "outcomes"
@@ -52,7 +53,7 @@ class Mean(NamedTuple):
 
 @dataclass(frozen=True)
 class FactorEffect:
-    """What one factor does to a metric, or what two do beyond the sum of their effects."""
+    """The effect of one factor on a metric, or the interaction of two factors."""
 
     metric: str
     factors: tuple[str, ...]
@@ -63,13 +64,13 @@ class FactorEffect:
     """None if nothing was tested, for lack of replicates or of randomness."""
     p_holm: float | None = None
     is_small: bool = False
-    """Whether it is shown to be too small to matter."""
+    """Whether the effect is shown to be too small to matter."""
     is_zero: bool = False
-    """Whether it is absent in every run."""
+    """Whether the effect is absent in every run."""
     is_estimable: bool = True
-    """Whether any points with values differ in its factors alone."""
+    """Whether any points with values differ only in the effect's factors."""
     is_plain: bool = False
-    """Whether it is far above the scatter of the runs, whose seeds are too few to prove much."""
+    """Whether the effect is far above the scatter of the runs, but has too few seeds for proof."""
     unconfirmed: Shape | None = None
     """The shape that the effect seems to have, if its test has failed but it is still reported."""
     means: tuple[Mean, ...] = ()
@@ -80,7 +81,7 @@ class FactorEffect:
 
     @property
     def is_shown(self) -> bool:
-        """Whether it is a finding."""
+        """Whether the effect is a finding."""
         return self.shape not in (Shape.NONE, Shape.UNCLEAR)
 
     @property
@@ -102,12 +103,12 @@ class FactorEffect:
 
 
 class TwoGroups(NamedTuple):
-    """Runs of the same settings fall into two groups, so their mean describes no run."""
+    """Runs with the same settings fall into two groups, so their mean describes no run."""
 
     cut: float
     """A value between the groups."""
     cell: int
-    """The clearest example."""
+    """The cell that is the clearest example."""
 
 
 @dataclass(frozen=True)
@@ -115,14 +116,14 @@ class Block:
     """The effects on one metric within some lines that can be compared. See `lines.py`."""
 
     axes: tuple[int, ...]
-    """The factors whose lines these are. All factors of a full grid share its only block."""
+    """The factors that the lines run along. All factors of a full grid share its only block."""
     surface: Surface = field(repr=False)
     effects: tuple[FactorEffect, ...]
     """The effects of those factors, and then of their pairs with all factors that vary here."""
     claims: dict[int, list[Any]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
-    """The claims that `slices.py` has made so far, by factor. Several outputs ask for the same."""
+    """The claims from `slices.py` by factor, cached because several outputs need them."""
 
 
 @dataclass(frozen=True)
@@ -132,7 +133,7 @@ class Response:
     column: Column = field(repr=False)
     effects: tuple[FactorEffect, ...] = ()
     constant: float | None = None
-    """The metric's value, if all runs have the same."""
+    """The metric's value, if it is the same in all runs."""
     groups: TwoGroups | None = None
     fit: float | None = None
     """For scattered points: the cross-validated R² of the regression on their means."""
@@ -141,7 +142,7 @@ class Response:
     limit: int | None = None
     """For the length of runs: the limit of steps, if any run has reached it."""
     blocks: tuple[Block, ...] = field(default=(), repr=False)
-    """For a grid: what claims are made from when a sentence needs them. `effects` sums them up."""
+    """For a grid: the blocks that claims are made from on demand. `effects` summarizes them."""
 
     @property
     def metric(self) -> str:
@@ -150,12 +151,12 @@ class Response:
 
     @property
     def repeats(self) -> str:
-        """The setting or the outcome that it equals in every run, if any."""
+        """The setting or outcome that the metric equals in every run, if any."""
         return self.column.outcome.repeats if self.column.outcome else ""
 
     @property
     def family(self) -> tuple[str, str, str] | None:
-        """What the metric shares with the other entries of its dictionary: name, kind of outcome and unit."""
+        """The name, kind of outcome and unit that all entries of the metric's dictionary share."""
         outcome = self.column.outcome
         if outcome is None or not outcome.dictionary or outcome.metric.endswith(SUMMARIES):
             return None
@@ -174,35 +175,44 @@ class Response:
     @property
     def shown(self) -> list[FactorEffect]:
         """The findings, the largest first."""
-        return sorted((e for e in self.effects if e.is_shown), key=lambda e: -round(e.share, 9))
+        return sorted(
+            (effect for effect in self.effects if effect.is_shown),
+            key=lambda effect: -round(effect.share, 9),
+        )
 
     @property
     def unconfirmed(self) -> list[FactorEffect]:
-        """The effects that only more replicates can confirm, with the shape that they seem to have."""
-        return [replace(e, shape=e.unconfirmed) for e in self.effects if e.unconfirmed]
+        """The effects that need more replicates to be confirmed, with their apparent shapes."""
+        return [
+            replace(effect, shape=effect.unconfirmed)
+            for effect in self.effects
+            if effect.unconfirmed
+        ]
 
     @property
     def n_undefined(self) -> dict[str, int]:
-        """By point, the finished runs without a finite value."""
+        """The number of finished runs without a finite value, by point."""
         finite = self.column.finite
         points = self.column.points.items()
-        return {x: len(own) - own.n_lost - len(finite.get(x, ())) for x, own in points}
+        return {
+            label: len(runs) - runs.n_lost - len(finite.get(label, ())) for label, runs in points
+        }
 
     @property
     def has_sentence(self) -> bool:
-        """Whether it has effects, or lacks values in a way that "no effect" would hide."""
+        """Whether the metric has effects, or has missing values that "no effect" would hide."""
         if self.shown or self.unconfirmed:
             return True
-        lacking = {label for label, n in self.n_undefined.items() if n}
+        lacking = {label for label, count in self.n_undefined.items() if count}
         return bool(lacking if self.constant is not None else lacking - self.column.finite.keys())
 
     @property
     def has_finding(self) -> bool:
-        """Whether there is anything to say about it."""
+        """Whether there is anything to report about the metric."""
         return self.has_sentence or self.groups is not None
 
     def weight(self, factor: str) -> float:
-        """Return the share of the variance that the findings on a factor have."""
+        """Return the share of the variance that the findings on a factor explain."""
         return round(
             sum(
                 effect.share
@@ -223,19 +233,22 @@ class Sweep:
     not_analysed: tuple[str, ...] = ()
     """Further metrics of scattered points, each of which would need its own regression."""
     further: tuple[Response, ...] = ()
-    """Metrics that other outcomes stand for, such as the last value of an oscillation. They are in
-    tables and files, but not in the answer.
+    """Metrics that other outcomes represent, such as the last value of an oscillation.
+
+    They appear in tables and files, but not in the answer.
     """
 
     @property
     def effects(self) -> list[FactorEffect]:
         """The effects on all metrics."""
-        return [effect for each in (*self.responses, *self.further) for effect in each.effects]
+        return [
+            effect for response in (*self.responses, *self.further) for effect in response.effects
+        ]
 
     @property
     def lead(self) -> Response:
-        """The first outcome with a finding. An output that has room for one shows this."""
-        return next((each for each in self.shown if each.has_finding), self.shown[0])
+        """The first outcome with a finding, for outputs that can show only one outcome."""
+        return next((response for response in self.shown if response.has_finding), self.shown[0])
 
     @property
     def shown(self) -> list[Response]:
@@ -246,62 +259,78 @@ class Sweep:
     def panels(self) -> list[list[Response]]:
         """The outcomes in each panel of the first figure.
 
-        Findings decide only if there is no room for all. So an edit rarely changes the panels, and
-        never their order.
+        Findings affect the choice only if there is no room for all panels. An edit therefore rarely
+        changes the panels, and never changes their order.
         """
-        varying = [each for each in self.responses if each.constant is None or each.has_finding]
-        main = [each for each in varying if each.column.is_main]
-        if not any(each.has_finding for each in main):
-            main += [each for each in varying if each.has_finding and not each.repeats]
+        varying = [
+            response
+            for response in self.responses
+            if response.constant is None or response.has_finding
+        ]
+        main = [response for response in varying if response.column.is_main]
+        if not any(response.has_finding for response in main):
+            main += [
+                response for response in varying if response.has_finding and not response.repeats
+            ]
         panels: list[list[Response]] = []
         for response in main or varying or self.responses[:1]:
-            shared = next((own for own in panels if self._can_join(response, own)), None)
-            if shared is None:
+            shared_panel = next(
+                (panel for panel in panels if self._can_join(response, panel)), None
+            )
+            if shared_panel is None:
                 panels.append([response])
             else:
-                shared.append(response)
-        telling = panels
+                shared_panel.append(response)
+        by_priority = panels
         if len(panels) > MAX_PANELS:
             ranks = {
-                id(own): (not any(r.has_finding for r in own), _is_rescaled(own, panels[:k]))
-                for k, own in enumerate(panels)
+                id(panel): (
+                    not any(response.has_finding for response in panel),
+                    _is_rescaled(panel, panels[:index]),
+                )
+                for index, panel in enumerate(panels)
             }
-            telling = sorted(panels, key=lambda own: ranks[id(own)])
-        kept = {id(panel) for panel in telling[:MAX_PANELS]}
+            by_priority = sorted(panels, key=lambda panel: ranks[id(panel)])
+        kept = {id(panel) for panel in by_priority[:MAX_PANELS]}
         return [panel for panel in panels if id(panel) in kept]
 
     def _can_join(self, response: Response, panel: Sequence[Response]) -> bool:
         """Return whether outcomes are entries of one dictionary, and one axis can show them all."""
-        most = MAX_CURVES
+        max_outcomes = MAX_CURVES
         factors = self.layout.factors
-        if len(factors) > 1:  # a factor has the colours, so only the style of a line is left
-            x, colour = (factors[axis] for axis in self.axes(*self.responses)[:2])
-            most = min(MAX_DASHES, MAX_LINES // len(colour.levels)) if x.is_number else 1
-        if not response.family or response.family != panel[0].family or len(panel) >= most:
+        if len(factors) > 1:  # the colours show a factor, so only the line style is left
+            x_factor, colour_factor = (factors[axis] for axis in self.axes(*self.responses)[:2])
+            max_outcomes = (
+                min(MAX_DASHES, MAX_LINES // len(colour_factor.levels)) if x_factor.is_number else 1
+            )
+        if not response.family or response.family != panel[0].family or len(panel) >= max_outcomes:
             return False
-        sizes = [each.size for each in (*panel, response)]
+        sizes = [member.size for member in (*panel, response)]
         return max(sizes) <= SAME_AXIS * min(sizes)
 
     def axes(self, *responses: Response) -> list[int]:
         """Return the factors in the order in which tables and charts use them: the strongest first.
 
-        Of two that are about as strong, the one that was swept first goes first.
+        If two factors are about equally strong, the factor that was swept first comes first.
         """
         factors = self.layout.factors
         swept = self.layout.order_of_sweep
         weights = [
-            sum(each.weight(factor.name) for each in responses) * PRECEDENCE ** -swept.index(k)
-            for k, factor in enumerate(factors)
+            sum(response.weight(factor.name) for response in responses)
+            * PRECEDENCE ** -swept.index(axis)
+            for axis, factor in enumerate(factors)
         ]
-        order = sorted(swept, key=lambda k: (-weights[k], -len(factors[k].levels)))
-        curves = (k for k in order[:3] if factors[k].is_number and len(factors[k].levels) > 2)
-        first = next(curves, order[0])
-        return [first, *(k for k in order if k != first)]
+        order = sorted(swept, key=lambda axis: (-weights[axis], -len(factors[axis].levels)))
+        curve_axes = (
+            axis for axis in order[:3] if factors[axis].is_number and len(factors[axis].levels) > 2
+        )
+        first = next(curve_axes, order[0])
+        return [first, *(axis for axis in order if axis != first)]
 
     def figure_of(self, response: Response) -> str:
         """Return the name of the chart that shows one outcome best."""
         factors = self.layout.factors
-        is_map = any(len(factors[k].levels) > MAX_CURVES for k in self.axes(response)[1:2])
+        is_map = any(len(factors[axis].levels) > MAX_CURVES for axis in self.axes(response)[1:2])
         is_map = is_map and (len(factors) == 2 or self.layout.is_complete)
         kind = "factors" if self.needs_a_panel_for_each_factor else "map" if is_map else "over"
         return f"{kind}_{response.metric}"
@@ -321,11 +350,11 @@ class Sweep:
 
 
 def _is_rescaled(panel: Sequence[Response], earlier: Sequence[Sequence[Response]]) -> bool:
-    """Return whether a panel would look like one of the first, as a percentage does beside its count."""
-    own = panel[0].runs
-    for other in (each[0].runs for each in earlier[: 2 * MAX_PANELS]):
-        is_known = np.isfinite(own) & np.isfinite(other)
-        pair = [values[is_known] / scale_of(values[is_known]) for values in (own, other)]
+    """Return whether a panel is a rescaled copy of an earlier one, such as a count in percent."""
+    runs = panel[0].runs
+    for other_runs in (earlier_panel[0].runs for earlier_panel in earlier[: 2 * MAX_PANELS]):
+        is_known = np.isfinite(runs) & np.isfinite(other_runs)
+        pair = [values[is_known] / scale_of(values[is_known]) for values in (runs, other_runs)]
         can_tell = is_known.sum() > 2 and not any(map(is_constant, pair))
         if len(panel) == 1 and can_tell and np.corrcoef(pair[0], pair[1])[0, 1] > ALIKE:
             return True

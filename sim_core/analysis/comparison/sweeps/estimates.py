@@ -40,22 +40,22 @@ CAUTIOUS = 0.25
 
 @dataclass(frozen=True)
 class Estimates:
-    """Some means, or combinations of them, in units in which no run exceeds 2."""
+    """Means, or combinations of means, in units in which no run exceeds 2."""
 
     values: Values
     noise: Any
-    """`[sources, values]`, dense or sparse. Its product with itself is the covariance of the values."""
+    """`[sources, values]`, dense or sparse. `noise.T @ noise` is the covariance of the values."""
     freedom: float | Values
-    """The degrees of freedom: one number if the sources are shared seeds, or else one for each point."""
+    """The degrees of freedom: one number if the sources are shared seeds, or else one per point."""
 
     def combined(self, weights: Any) -> Estimates:
-        """Return sums of the values, given a column of weights for each."""
+        """Return weighted sums of the values, with one column of `weights` for each sum."""
         noise = self.noise @ weights
         dense = noise if isinstance(noise, np.ndarray) else noise.toarray()
         return replace(self, values=self.values @ weights, noise=dense)
 
     def selected(self, is_kept: Any) -> Estimates:
-        """Return some of the values. Sources of their own that the others have are dropped."""
+        """Return a subset of the values. Sources that only the other values have are dropped."""
         noise = self.noise[:, np.flatnonzero(is_kept)]
         if isinstance(self.freedom, float):
             return Estimates(self.values[is_kept], noise, self.freedom)
@@ -87,21 +87,28 @@ class Estimates:
         """Return the degrees of freedom of each value's standard error."""
         if isinstance(self.freedom, float):
             return np.full(len(self.values), self.freedom)
-        spread = (1 / self.freedom) @ (self.noise**2) ** 2
-        return np.asarray(self.variances**2 / np.maximum(spread, 1e-300)).clip(self.freedom.min())
+        denominator = (1 / self.freedom) @ (self.noise**2) ** 2
+        return np.asarray(self.variances**2 / np.maximum(denominator, 1e-300)).clip(
+            self.freedom.min()
+        )
 
     def joint_freedom(self) -> tuple[float, float]:
         """Return the degrees of freedom of the sum of the squared values, and of its noise."""
         noise = self.noise / math.sqrt(self.variances.sum())
         gram = noise @ noise.T if len(noise) < len(self.values) else noise.T @ noise
-        upper = float(1 / (gram**2).sum())
+        numerator_freedom = float(1 / (gram**2).sum())
         if not isinstance(self.freedom, float):
-            return upper, float(1 / ((noise**2).sum(axis=1) ** 2 / self.freedom).sum())
-        room = self.freedom - upper
-        if room > 1e-6:
-            most = min(len(self.values), max(upper, ((self.freedom + 1) * upper - 2) / room))
-            upper = 1 / (CAUTIOUS / upper + (1 - CAUTIOUS) / most)
-        return upper, upper * self.freedom
+            return numerator_freedom, float(1 / ((noise**2).sum(axis=1) ** 2 / self.freedom).sum())
+        excess_freedom = self.freedom - numerator_freedom
+        if excess_freedom > 1e-6:
+            huynh_feldt = min(
+                len(self.values),
+                max(
+                    numerator_freedom, ((self.freedom + 1) * numerator_freedom - 2) / excess_freedom
+                ),
+            )
+            numerator_freedom = 1 / (CAUTIOUS / numerator_freedom + (1 - CAUTIOUS) / huynh_feldt)
+        return numerator_freedom, numerator_freedom * self.freedom
 
     def p_of_all(self) -> float:
         """Return the p-value of an F test that all values are 0."""
@@ -127,15 +134,25 @@ class Estimates:
 def means_of(
     column: Column, labels: Sequence[str], scale: float, *, of_logarithms: bool = False
 ) -> Estimates:
-    """Return the means of points that have finite values, divided by `scale`, or of their logarithms."""
+    """Return the means of points that have finite values.
+
+    Args:
+        column: The values of the metric.
+        labels: The labels of the points.
+        scale: The number that all values are divided by.
+        of_logarithms: Whether to average the logarithms of the scaled values.
+    """
     from scipy.sparse import csr_array
 
     samples = [column.finite[label] / scale for label in labels]
     if of_logarithms:
         samples = [np.log(values) for values in samples]
-    means = np.array([s.mean() for s in samples])
-    sizes = np.array([len(s) for s in samples])
-    parts = [(s - s.mean()) / math.sqrt(len(s) * max(len(s) - 1, 1)) for s in samples]
+    means = np.array([sample.mean() for sample in samples])
+    sizes = np.array([len(sample) for sample in samples])
+    deviations = [
+        (sample - sample.mean()) / math.sqrt(len(sample) * max(len(sample) - 1, 1))
+        for sample in samples
+    ]
     seeds: dict[Key, int] = {}
     rows = [
         seeds.setdefault(key, len(seeds))
@@ -145,25 +162,27 @@ def means_of(
     _, first, points = np.unique(labels, return_index=True, return_inverse=True)
     cells = np.arange(len(labels))
     if len(seeds) == sizes[first].sum():  # no two points share a seed
-        noise = csr_array(([np.linalg.norm(part) for part in parts], (points, cells)))
+        noise = csr_array(
+            ([np.linalg.norm(point_deviations) for point_deviations in deviations], (points, cells))
+        )
         return Estimates(means, noise, np.maximum(sizes[first] - 1.0, 1.0))
-    noise = csr_array((np.concatenate(parts), (rows, np.repeat(cells, sizes))))
+    noise = csr_array((np.concatenate(deviations), (rows, np.repeat(cells, sizes))))
     return Estimates(means, noise, max(float(len(sizes) / (1 / sizes).sum()) - 1, 1.0))
 
 
 def with_errors(values: Values, errors: Values, freedom: float) -> Estimates:
-    """Return independent values with their standard errors, each from so many degrees of freedom."""
+    """Return independent values whose standard errors each have `freedom` degrees of freedom."""
     from scipy.sparse import diags_array
 
     return Estimates(values, diags_array(errors, format="csr"), np.full(len(values), freedom))
 
 
 def contrasts(n_levels: int, most: int, *, is_ordered: bool) -> Values:
-    """Return `[levels, contrasts]`: cosines. For ordered levels, the slow ones weigh more.
+    """Return cosines `[levels, contrasts]`. For ordered levels, low frequencies weigh more.
 
-    A trend or a single peak is then found sooner, and any other pattern still is if it is strong.
-    Separate tests of a trend and of other patterns would share the error rate, so a third value on a
-    line could weaken a finding.
+    This gives more power against a trend or a single peak, and any other pattern is still found if
+    it is strong. Separate tests of a trend and of other patterns would share the error rate, so a
+    third value on a line could weaken a finding.
     """
     orders = np.arange(1, min(n_levels, most + 1))
     waves = np.cos(np.pi * np.outer(np.arange(n_levels) + 0.5, orders) / n_levels)

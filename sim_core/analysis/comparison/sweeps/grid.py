@@ -3,19 +3,20 @@
 Each block of lines (`lines.py`) is tested by itself. A full grid is one block.
 
 A `Term` (`contrasts.py`) gives weighted sums of the cells' means, which are all 0 if there is no
-effect. `_Tests` asks whether those sums exceed their noise. What counts as noise depends on the
-runs:
+effect. `_Tests` checks whether those sums exceed their noise. The estimate of the noise depends on
+the runs:
 
-- With replicates, it is their scatter (`estimates.py`).
-- If all replicates give the same sums, the effect is a fact and has no p-value. But small counts,
-  or only two replicates, agree by chance. The rounding of the values is then the noise.
-- With one run of each point, the roughness of the grid stands in (`_roughness`). An effect that
-  stands out from it is described, but gets no p-value.
+- With replicates, the noise is the scatter of the replicates (`estimates.py`).
+- If all replicates give the same sums, the effect is deterministic and has no p-value. However,
+  small counts, or only two replicates, can agree by chance. The rounding error of the values is
+  then the noise.
+- With one run per point, the roughness of the grid serves as the noise (`_roughness`). An effect
+  that stands out from the roughness is described, but gets no p-value.
 
-Each effect ends in one of three states. It is shown, and has a shape. Or it is known to be smaller
-than the smallest effect (`Shape.NONE`). Or neither is known (`Shape.UNCLEAR`). For example, the
-means 100.0, 100.1 and 100.0 have no relevant effect if each is known to ± 0.2, and no clear effect
-if each is known to ± 20.
+Each effect ends in one of three states: it is shown and has a shape, it is known to be smaller than
+the smallest effect (`Shape.NONE`), or neither is known (`Shape.UNCLEAR`). For example, the means
+100.0, 100.1 and 100.0 have no relevant effect if each is known to ± 0.2, and no clear effect if
+each is known to ± 20.
 
 The p-values are not adjusted yet. `analysis.py` does that, and can still withdraw a shape.
 """
@@ -69,21 +70,24 @@ from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
 FOR_NEIGHBOURS = 0.1
 """The part of an effect's error rate that goes to tests of neighbouring values."""
 STANDS_OUT = 0.002
-"""Without replicates, an effect is described if the roughness of the grid would give it this rarely."""
+"""Without replicates, an effect is described if its p-value against the roughness is below this."""
 MOST = 0.3
-"""Without replicates, one of several factors is also described if it has this share of the variance."""
+"""Without replicates, a factor among several is also described from this share of the variance."""
 DOUBLED = 2.0
-"""Logarithms are tested too if all runs of some point are this many times all runs of another."""
+"""Logarithms are tested too if all runs of some point are this many times those of another."""
 FOR_LOGARITHMS = 0.2
-"""The part of a factor's error rate that then goes to that test."""
+"""The part of a factor's error rate that goes to the test of logarithms."""
 FEWEST_DIFFERENCES = 3
 SHORT = 12
 SPARSE = 10
-"""Cells are not spread over all combinations of their levels if those are so many times as numerous."""
+"""A grid is sparse if it has over this many times as many combinations of levels as cells.
+
+`_roughness` does not allocate an array of all combinations for a sparse grid.
+"""
 
 
 class _Plan(NamedTuple):
-    """The cells of a block, the factors whose lines they are, and the terms to test."""
+    """The cells of a block, the factors that its lines run along, and the terms to test."""
 
     cells: Codes
     axes: tuple[int, ...]
@@ -98,7 +102,10 @@ class Grid:
         self._plans: dict[bytes, list[_Plan]] = {}
 
     def blocks(self, column: Column, smallest: float | None) -> tuple[list[Block], Surface]:
-        """Return the effects in each block, and all means. Differences below `smallest` do not matter."""
+        """Return the effects in each block, and all means.
+
+        Differences below `smallest` do not matter.
+        """
         layout = self._layout
         sizes = np.array([len(column.finite.get(label, ())) for label in layout.labels])
         has_replicates = 2 * (sizes > 1).sum() > (sizes > 0).sum()
@@ -110,17 +117,20 @@ class Grid:
         plans = self._plans[cells.tobytes()]
         has_all = len({layout.labels[cell] for cell in cells}) == len(column.finite)
         tests_of = partial(_Tests, layout, column, smallest=smallest, has_all=has_all)
-        whole = tests_of(cells)
+        all_tests = tests_of(cells)
         on_lines = np.unique(np.concatenate([plan.cells for plan in plans] or [cells]))
-        squares = (whole if len(on_lines) == len(cells) else tests_of(on_lines)).squares
+        total_squares = (all_tests if len(on_lines) == len(cells) else tests_of(on_lines)).squares
         blocks = []
         for plan in plans:
-            tests = whole if len(plan.cells) == len(cells) else tests_of(plan.cells)
+            tests = all_tests if len(plan.cells) == len(cells) else tests_of(plan.cells)
             effects = map(tests.effect, plan.terms)
-            # Shares of one total say which factor matters most, also across blocks.
-            scaled = (replace(e, share=e.share * tests.squares / squares) for e in effects)
+            # Shares of a common total show which factor matters most, even across blocks.
+            scaled = (
+                replace(effect, share=effect.share * tests.squares / total_squares)
+                for effect in effects
+            )
             blocks.append(Block(plan.axes, tests.surface, tuple(scaled)))
-        return blocks, whole.surface
+        return blocks, all_tests.surface
 
     def _plans_of(self, cells: Codes) -> list[_Plan]:
         codes = self._layout.codes
@@ -131,48 +141,62 @@ class Grid:
                 axes_of.setdefault(tuple(cells[block].tolist()), []).append(axis)
         plans = []
         for block_cells, axes in axes_of.items():
-            own = np.array(block_cells)
-            pairs = [p for p in combinations(varying_axes(codes[own]), 2) if {*p} & {*axes}]
-            terms = [Term(codes[own], each, ordered) for each in (*combinations(axes, 1), *pairs)]
-            plans.append(_Plan(own, tuple(axes), terms))
+            plan_cells = np.array(block_cells)
+            pairs = [
+                pair
+                for pair in combinations(varying_axes(codes[plan_cells]), 2)
+                if {*pair} & {*axes}
+            ]
+            terms = [
+                Term(codes[plan_cells], term_axes, ordered)
+                for term_axes in (*combinations(axes, 1), *pairs)
+            ]
+            plans.append(_Plan(plan_cells, tuple(axes), terms))
         return plans
 
 
 def summary_of(layout: Layout, metric: str, blocks: Sequence[Block]) -> list[FactorEffect]:
-    """Return one effect for each factor and each pair: the clearest that any block has."""
-    found: dict[frozenset[str], list[FactorEffect]] = {}
+    """Return the clearest effect among the blocks for each factor and each pair."""
+    by_factors: dict[frozenset[str], list[FactorEffect]] = {}
     for block in blocks:
         for effect in block.effects:
-            found.setdefault(frozenset(effect.factors), []).append(effect)
+            by_factors.setdefault(frozenset(effect.factors), []).append(effect)
     names = [factor.name for factor in layout.factors]
     effects = []
     for factors in (*combinations(names, 1), *combinations(names, 2)):
         untested = FactorEffect(metric, factors, Shape.UNCLEAR, 0.0, None, is_estimable=False)
-        own = found.get(frozenset(factors), [untested])
-        effect = max(own, key=_clearness)
-        if len({each.shape for each in own if each.is_shown}) > 1:
+        candidates = by_factors.get(frozenset(factors), [untested])
+        effect = max(candidates, key=_clearness)
+        if len({candidate.shape for candidate in candidates if candidate.is_shown}) > 1:
             effect = replace(effect, shape=Shape.DIFFERS)
         effects.append(effect)
-    return [_with_stronger_first(layout, each, effects) for each in effects]
+    return [_with_stronger_first(layout, effect, effects) for effect in effects]
 
 
 def _clearness(effect: FactorEffect) -> tuple[bool, bool, bool, bool, bool, float]:
-    is_open = effect.shape == Shape.UNCLEAR
-    is_told = effect.unconfirmed is not None
-    return effect.is_shown, is_told, effect.is_estimable, is_open, not effect.is_zero, effect.share
+    is_unclear = effect.shape == Shape.UNCLEAR
+    is_unconfirmed = effect.unconfirmed is not None
+    return (
+        effect.is_shown,
+        is_unconfirmed,
+        effect.is_estimable,
+        is_unclear,
+        not effect.is_zero,
+        effect.share,
+    )
 
 
 def _with_stronger_first(
     layout: Layout, effect: FactorEffect, effects: Sequence[FactorEffect]
 ) -> FactorEffect:
-    """Order the factors of an interaction that is shown: numbers first, then by their own share."""
+    """Order the factors of a shown interaction: numeric factors first, then by their share."""
     if not effect.is_shown:
         return effect
     axes = sorted(
         map(layout.axis, effect.factors),
-        key=lambda k: (not layout.factors[k].is_number, -round(effects[k].share, 9)),
+        key=lambda index: (not layout.factors[index].is_number, -round(effects[index].share, 9)),
     )
-    return replace(effect, factors=tuple(layout.factors[k].name for k in axes))
+    return replace(effect, factors=tuple(layout.factors[axis].name for axis in axes))
 
 
 class _Tests:
@@ -244,7 +268,7 @@ class _Tests:
             is_large = share >= MOST and len(term.axes) == 1 < len(varying_axes(self._codes))
             is_shown = p is None or p < STANDS_OUT or is_large
             p = None
-            # A few survivors of many runs show too little of the noise to stand out from it.
+            # If only a few of many runs have a value, they give too poor an estimate of the noise.
             is_shown = is_shown and 2 * self._sizes.sum() >= self._n_runs
         can_be_small = self._has_all and not self._is_single and not self.surface.is_by_ratios
         is_small = can_be_small and self._is_small(term, sums, isolated)
@@ -254,23 +278,33 @@ class _Tests:
     def _is_plain(self, term: Term, share: float) -> bool:
         """Return whether an effect stands far above the scatter of only two or three replicates.
 
-        So few seeds leave the real test hardly any degrees of freedom, and it can miss an obvious
+        With so few seeds, the main test has hardly any degrees of freedom, and can miss an obvious
         effect. This check treats all runs as independent. That is too lenient for a finding, so
-        such an effect is only reported as `unconfirmed` if its real test fails.
+        such an effect is only reported as `unconfirmed` if the main test is not significant.
         """
         from scipy.special import fdtrc
 
         if len(term.axes) > 1 or not 1 < self._sizes.min() <= self._sizes.max() <= FEW_SEEDS:
             return False
-        upper = len(term.levels[0]) - 1
-        lower = int((self._sizes - 1).sum())
+        effect_freedom = len(term.levels[0]) - 1
+        noise_freedom = int((self._sizes - 1).sum())
         rounding = self._gaps[0] ** 2 / 12 if self._is_small_count else 0.0
-        chance = sum(len(x) * (x.var() + rounding) for x in self._samples) / self.squares + ROUNDING
-        return bool(fdtrc(upper, lower, share / upper / (chance / lower)) < PLAIN)
+        noise_share = (
+            sum(len(sample) * (sample.var() + rounding) for sample in self._samples) / self.squares
+            + ROUNDING
+        )
+        return bool(
+            fdtrc(
+                effect_freedom,
+                noise_freedom,
+                share / effect_freedom / (noise_share / noise_freedom),
+            )
+            < PLAIN
+        )
 
     def _p(self, term: Term, sums: Estimates) -> float | None:
-        """Return the p-value, or None if the effect is the same in all replicates, and that is no luck."""
-        # Counts and events often agree by chance, so no mean is more exact than their rounding.
+        """Return the p-value, or None if all replicates show the same effect, and not by chance."""
+        # Counts and events often agree by chance, so no mean is more precise than their rounding.
         rounding = self._gaps.min(initial=2.0) ** 2 / 12 / self._sizes
         if sums.is_exact:
             is_fact = self._sizes.min() >= RUNS_FOR_A_FACT and not self._is_small_count
@@ -282,24 +316,24 @@ class _Tests:
         n_levels = len(term.levels[0])
         if len(term.axes) > 1 or not 2 < n_levels <= MAX_COMPARED:
             return sums.p_of_all()
-        # Where the noise grows with the mean, the quiet end of a curve has the evidence.
+        # If the noise grows with the mean, the evidence lies at the less noisy end of the curve.
         steps = term.profile @ np.diff(np.eye(n_levels), axis=1)
-        each = self._means.combined(steps).p_of_each(rounding @ steps**2 + ROUNDING**2)
-        least = float(each.min()) * len(each)
-        return min(1.0, sums.p_of_all() / (1 - FOR_NEIGHBOURS), least / FOR_NEIGHBOURS)
+        p_of_steps = self._means.combined(steps).p_of_each(rounding @ steps**2 + ROUNDING**2)
+        p_of_best_step = float(p_of_steps.min()) * len(p_of_steps)
+        return min(1.0, sums.p_of_all() / (1 - FOR_NEIGHBOURS), p_of_best_step / FOR_NEIGHBOURS)
 
     def _p_with_ratios(self, term: Term, p_of_differences: float) -> float:
-        """Also test the logarithms of the means, in which the largest do not drown the others."""
+        """Also test the logarithms of the means, in which the largest means do not dominate."""
         sums = self.surface.judged.combined(term.contrasts)
         if sums.is_exact:  # on every seed, the means have the same ratios
             return p_of_differences
         return min(1.0, 2 * p_of_differences, 2 * sums.p_of_all())
 
     def _p_with_logarithms(self, term: Term, p_of_differences: float) -> float:
-        """Also test the logarithms of the runs, whose noise is even where it grows with the mean.
+        """Also test the logarithms of the runs, which even out noise that grows with the mean.
 
-        The logarithms of the means would not do here: one large run makes them differ, and 30 skewed
-        points without an effect then get a finding in a third of all sweeps.
+        The logarithms of the means are not suitable here. One large run makes them differ, and 30
+        skewed points without an effect then get a finding in a third of all sweeps.
         """
         logarithms = means_of(self._column, self._labels, self._scale, of_logarithms=True)
         sums = logarithms.combined(term.contrasts)
@@ -308,7 +342,7 @@ class _Tests:
         return min(1.0, p_of_differences / (1 - FOR_LOGARITHMS), sums.p_of_all() / FOR_LOGARITHMS)
 
     def _is_small(self, term: Term, sums: Estimates, isolated: Values) -> bool:
-        """Return whether an effect is too small to matter, both on average and in each group of cells."""
+        """Return whether an effect is too small to matter, on average and in each group."""
         beyond_noise = np.abs(isolated) - 3 * np.sqrt(self._means.variances)
         if 2 * beyond_noise.max() >= self._smallest:
             return False
@@ -319,7 +353,7 @@ class _Tests:
         return bool(np.ptp(term.fitted(self._means.values)) + 2 * margin < self._smallest)
 
     def _with_shape(self, effect: FactorEffect, term: Term) -> FactorEffect:
-        """Add the shape of the mean over all other factors. Sentences look closer, see `slices.py`."""
+        """Add the shape of the mean over all other factors. `slices.py` refines this shape."""
         factor = self._layout.factors[term.axes[0]]
         profile = self._means.combined(term.profile)
         levels = [factor.levels[code] for code in term.levels[0]]
@@ -340,23 +374,23 @@ class _Tests:
         )
 
     def _cautions(self, effect: FactorEffect, term: Term, lines: Codes) -> Cautions:
-        """Return what speaks against the effect, and against the two points that show it best."""
+        """Return the cautions about the effect, and about the two points that show it best."""
         column = self._column
         means = self._means.values
         line = lines[np.ptp(means[lines], axis=1).argmax()] if len(lines) else np.arange(len(means))
         lowest = int(means[line].argmin())
         highest = int(means[line].argmax())
-        pair = [self._labels[line[k]] for k in sorted((lowest, highest))]
-        found = [*column.cautions_for(*pair), column.why_withheld(column.evidence(*pair))]
+        pair = [self._labels[line[place]] for place in sorted((lowest, highest))]
+        cautions = [*column.cautions_for(*pair), column.why_withheld(column.evidence(*pair))]
         if effect.p is not None and not column.is_binary and self._tails_cross(lines):
             is_paired = len({tuple(column.points[label]) for label in self._labels}) == 1
             is_paired = is_paired and not np.ptp(self._sizes)
             evidence = term.fitted(means), self._samples, effect.p, self._alpha
-            found.append(tail_caution(*evidence, effect.factors[0], is_paired=is_paired))
-        return tuple(filter(None, found))
+            cautions.append(tail_caution(*evidence, effect.factors[0], is_paired=is_paired))
+        return tuple(filter(None, cautions))
 
     def _tails_cross(self, lines: Codes) -> bool:
-        """Return whether a run at the lowest or the highest level lies beyond all runs at the other."""
+        """Return whether a run at the lowest or highest level lies beyond all runs at the other."""
         if not len(lines):
             return True
         levels = (np.concatenate([self._samples[cell] for cell in cells]) for cells in lines.T)
@@ -367,26 +401,31 @@ class _Tests:
 def _roughness(means: Values, codes: Codes) -> float:
     """Return the standard deviation of single runs around a smooth surface.
 
-    Differences of the third order remove what is smooth, and their median ignores a jump. A grid
-    that is too small for them counts as smooth.
+    Third-order differences remove the smooth trend, and their median is robust to a jump. A grid
+    that is too small for such differences counts as smooth.
     """
     axes = varying_axes(codes) or [0]
     codes = np.array([np.unique(codes[:, axis], return_inverse=True)[1] for axis in axes]).T
     if math.prod((codes.max(axis=0) + 1).tolist()) > SPARSE * len(means):
         longest = int(codes.max(axis=0).argmax())  # a row for each line along that factor
         codes = np.array([group_codes(codes, [longest]), codes[:, longest]]).T
-    rest = np.full(codes.max(axis=0) + 1, np.nan)
-    rest[tuple(codes.T)] = means
-    orders = [0] * rest.ndim
-    most = math.inf
-    if rest.ndim == 1 and 1 < len(means) < SHORT:  # one jump spoils most of its third differences
-        most = float(np.abs(np.diff(rest[np.isfinite(rest)])).min()) * len(means) / 2
+    differences = np.full(codes.max(axis=0) + 1, np.nan)
+    differences[tuple(codes.T)] = means
+    orders = [0] * differences.ndim
+    upper_bound = math.inf
+    if differences.ndim == 1 and 1 < len(means) < SHORT:  # a jump spoils most third differences
+        upper_bound = (
+            float(np.abs(np.diff(differences[np.isfinite(differences)])).min()) * len(means) / 2
+        )
     for _ in range(3):
-        axis = max(range(rest.ndim), key=lambda k: (rest.shape[k] > 1, -orders[k], rest.shape[k]))
-        rest = np.diff(rest, axis=axis)
+        axis = max(
+            range(differences.ndim),
+            key=lambda dim: (differences.shape[dim] > 1, -orders[dim], differences.shape[dim]),
+        )
+        differences = np.diff(differences, axis=axis)
         orders[axis] += 1
-    rest = rest[np.isfinite(rest)]
-    if len(rest) < FEWEST_DIFFERENCES:
+    differences = differences[np.isfinite(differences)]
+    if len(differences) < FEWEST_DIFFERENCES:
         return 0.0
     gain = math.sqrt(math.prod(math.comb(2 * order, order) for order in orders))
-    return min(most, float(np.median(np.abs(rest))) / 0.6745 / gain)
+    return min(upper_bound, float(np.median(np.abs(differences))) / 0.6745 / gain)

@@ -3,19 +3,20 @@
 The layout is worked out from the points' settings, because a sweep can come from overrides, a
 design, parts, named points or another program's table. Not every setting that varies is a factor:
 
-- A setting that is derived from swept ones is none. A point records its interpolations, and the labels
-  of a plain sweep name what was swept. Otherwise a setting is dropped only if it just renames another,
-  or belongs to a named choice (`factors_of`).
+- A setting that is derived from swept settings is not a factor. A point records its interpolations,
+  and the labels of a plain sweep name the swept settings. Otherwise, a setting is dropped only if
+  it just renames another setting, or belongs to a named choice (`factors_of`).
 - If the parts of a study cover the same grid, `part` replaces the settings that it determines
   (`scenarios.py`).
-- Of numbers that vary in step, only the first is a factor. The others are its *companions*. No test
-  can tell their effects apart, so each finding gets a caution that names them.
+- If several numeric settings vary in step, only the first is a factor. The others are its
+  *companions*. No test can separate their effects, so each finding gets a caution that names them.
 
 For example, `a=1,2,3 b=10,20` is a grid. So is any union of grids, since most of its points lie on
 lines (`lines.py`). Fifty sampled points with their own values of `a` and `b` have no lines, and are
 scattered. Ten such points are too few for a regression, and have no layout.
 
-Labels tell swept points from named ones because released workspaces do not record how a point was made.
+Swept points are distinguished from named points by their labels, because workspaces of released
+versions do not record how a point was made.
 """
 
 from __future__ import annotations
@@ -39,12 +40,15 @@ from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, blocks_of
 from quorumlab.sim_core.analysis.comparison.sweeps.scenarios import as_scenarios
 
 FRAGMENTED = 0.25
-"""Points are scattered if their lines fall into so many further blocks for each point, as by chance."""
+"""Points are scattered if their lines form more than this many additional blocks per point.
+
+Lines that arise by chance are fragmented in this way.
+"""
 FEWEST_SCATTERED = 16
 FEWEST_IN_STEP = 7
 MAX_CONTROLS = 5
 MAX_TEXTS = 256
-"""A factor with more different texts only identifies its points."""
+"""A non-numeric factor with more levels than this only identifies its points."""
 
 
 @dataclass(frozen=True)
@@ -52,24 +56,32 @@ class Layout:
     """The cells of a sweep. Each has a point, and a value of every factor."""
 
     labels: tuple[str, ...]
-    """The point of each cell. A point that lacks a factor has a cell for each of that factor's values.
-    A point that two parts derive differently has a cell for each of them."""
+    """The point of each cell.
+
+    A point that lacks a factor has a cell for each value of that factor. A point that two parts
+    derive differently has a cell for each of the parts.
+    """
     factors: tuple[Factor, ...]
     is_grid: bool
     has_own_names: bool
     """Whether the labels are names that the user has given."""
     companions: tuple[str, ...] = ()
-    """Numbers that vary in step with a factor, so that their effects cannot be told from the factor's."""
+    """Numeric settings that vary in step with a factor, and are therefore confounded with it."""
     controls: tuple[str, ...] = ()
-    """Points beside a sample, which have no cell. A regression would bend towards them."""
+    """Points outside a sample. They have no cell, because they would distort a regression."""
     parts: tuple[tuple[str, ...], ...] = field(default=(), compare=False)
-    """The parts of the study that have each cell. Empty if the layout was not made from points."""
+    """The study's parts that contain each cell. Empty if the layout was not made from points."""
 
     @cached_property
     def codes(self) -> Codes:
-        """`[cells, factors]`: the place of each value among the levels of its factor."""
-        places = [{level: k for k, level in enumerate(f.levels)} for f in self.factors]
-        columns = [[own[v] for v in f.values] for f, own in zip(self.factors, places, strict=True)]
+        """`[cells, factors]`: the index of each value among the levels of its factor."""
+        code_maps = [
+            {level: code for code, level in enumerate(factor.levels)} for factor in self.factors
+        ]
+        columns = [
+            [code_of[value] for value in factor.values]
+            for factor, code_of in zip(self.factors, code_maps, strict=True)
+        ]
         return np.array(columns, dtype=np.intp).T
 
     @cached_property
@@ -85,26 +97,34 @@ class Layout:
     @cached_property
     def cells_on_no_line(self) -> list[int]:
         """The cells that differ from every other cell in several factors."""
-        on_lines = {cell for own in self.blocks for block in own for cell in block.tolist()}
+        on_lines = {
+            cell
+            for factor_blocks in self.blocks
+            for block in factor_blocks
+            for cell in block.tolist()
+        }
         return [cell for cell in range(len(self.labels)) if cell not in on_lines]
 
     def has_all_lines(self, axis: int) -> bool:
-        """Return whether the lines of a factor have every cell that is on any line."""
+        """Return whether the lines of a factor contain every cell that is on any line."""
         return sum(map(len, self.blocks[axis])) + len(self.cells_on_no_line) == len(self.labels)
 
     @property
     def is_one_block(self) -> bool:
         """Whether the points are a single grid, with or without gaps."""
-        return all([len(block) for block in own] == [len(self.labels)] for own in self.blocks)
+        return all(
+            [len(block) for block in factor_blocks] == [len(self.labels)]
+            for factor_blocks in self.blocks
+        )
 
     @cached_property
     def order_of_sweep(self) -> list[int]:
-        """The factors as the user has listed them. The first one changes least often from point to point."""
+        """The factors in the user's order. The first changes least often from point to point."""
         n_changes = np.count_nonzero(np.diff(self.codes, axis=0), axis=0)
         return sorted(range(len(self.factors)), key=n_changes.item)
 
     def axis(self, name: str) -> int:
-        """Return the place of a factor."""
+        """Return the index of a factor."""
         return [factor.name for factor in self.factors].index(name)
 
     def factor(self, name: str) -> Factor:
@@ -112,7 +132,7 @@ class Layout:
         return self.factors[self.axis(name)]
 
     def short_name(self, name: str) -> str:
-        """Return the name that a sentence has for a factor or a companion."""
+        """Return the name of a factor or a companion as it appears in sentences."""
         return self.factors[0].names.short(name)
 
     @property
@@ -121,12 +141,14 @@ class Layout:
         return next((factor for factor in self.factors if factor.is_of_parts), None)
 
     def down_and_across(self, first: int, second: int) -> list[int]:
-        """Order two factors for a table. Results play no part, so that an edit does not turn it."""
-        return sorted((first, second), key=lambda k: (-len(self.factors[k].levels), k))
+        """Order two factors for a table. Results are ignored, so an edit does not transpose it."""
+        return sorted((first, second), key=lambda index: (-len(self.factors[index].levels), index))
 
     def settings(self, cell: int) -> str:
         """Return the values of a cell in words."""
-        return ", ".join(f"{f.short_name} {f.text(f.values[cell])}" for f in self.factors)
+        return ", ".join(
+            f"{factor.short_name} {factor.text(factor.values[cell])}" for factor in self.factors
+        )
 
 
 def layout_of(
@@ -136,29 +158,39 @@ def layout_of(
     among: Sequence[PointResult] = (),
     by_parts: bool = True,
 ) -> Layout | None:
-    """Return the layout of points, or None if they cannot tell their factors apart.
+    """Return the layout of points, or None if the points cannot separate their factors.
 
-    If the points are a slice, `among` has all points of their study. Without `by_parts`, all factors
-    are settings.
+    Args:
+        points: The points to lay out.
+        is_sampled: Whether the points were sampled. With a single factor, only sampled points can
+            be scattered.
+        among: All points of the study, if `points` are a slice of it.
+        by_parts: Whether the part may be a factor. If false, all factors are settings.
     """
     has_parts = any(point.parts for point in points)
-    given = with_formulas(list(_as_each_part_has_them(points, among or points)))
-    if _identify(varying_factors(given)):
-        points = given
+    with_derived = with_formulas(list(_as_each_part_has_them(points, among or points)))
+    if _identify(varying_factors(with_derived)):
+        points = with_derived
     scenarios = as_scenarios(points) if by_parts and has_parts else None
-    as_given = points
+    original_points = points
     points = scenarios or points
     labels = [point.label for point in points]
-    swept = [f for f in varying_factors(points) if not has_parts and _is_in_labels(f, labels)]
-    # The values that are derived from swept ones are no factors of their own.
+    swept = [
+        factor
+        for factor in varying_factors(points)
+        if not has_parts and _is_in_labels(factor, labels)
+    ]
+    # Settings that are derived from swept settings are not factors.
     factors = swept if _identify(swept) else factors_of(points, keeps_groups=True)
     candidates = factors if factors is swept else varying_factors(points)
     factors = _without_companions(factors)
     if scenarios:
         factors[0] = replace(factors[0], is_of_parts=True)
-    companions = tuple(f.name for f in candidates if f.is_number and f not in factors)
+    companions = tuple(
+        factor.name for factor in candidates if factor.is_number and factor not in factors
+    )
     if not _identify(factors) or any(
-        len(f.levels) > MAX_TEXTS and not f.is_number for f in factors
+        len(factor.levels) > MAX_TEXTS and not factor.is_number for factor in factors
     ):
         return None
     are_numbered = all(re.fullmatch(r"p\d+", label) for label in labels)
@@ -180,7 +212,7 @@ def layout_of(
     if is_grid:
         return grid
     controls = _controls(labels, factors)
-    sample = [point for point in as_given if point.label not in controls]
+    sample = [point for point in original_points if point.label not in controls]
     if controls and (layout := layout_of(sample, is_sampled=is_sampled, by_parts=by_parts)):
         return replace(layout, controls=(*controls, *layout.controls))
     if is_few:
@@ -194,9 +226,9 @@ def _as_each_part_has_them(
 ) -> Iterator[PointResult]:
     """Yield the points, and a shared point once for each set of formulas that its parts use.
 
-    For example, one part has `p = 10 / n` and another `p = 0.1`. They share the point with `n = 100`,
-    which lies on the lines of both. That point records only the formulas of its first part, so those
-    of the other part are taken from the points that it has alone.
+    For example, one part has `p = 10 / n` and another has `p = 0.1`. They share the point with `n =
+    100`, which lies on the lines of both parts. That point records only the formulas of its first
+    part, so the formulas of the other part are taken from that part's unshared points.
     """
     formulas: dict[str, set[tuple[tuple[str, str], ...]]] = {}
     for point in among:
@@ -217,25 +249,27 @@ def _as_each_part_has_them(
 
 
 def _controls(labels: Sequence[str], factors: Sequence[Factor]) -> list[str]:
-    """Return the few points beside a sample that alone have another value of some factor."""
-    found = set()
+    """Return the few points outside a sample that deviate from a factor's usual value."""
+    controls = set()
     for factor in factors:
         usual, count = Counter(factor.values).most_common(1)[0]
         if count >= FEWEST_SCATTERED and len(labels) - count <= min(MAX_CONTROLS, count // 4):
-            found |= {x for x, value in zip(labels, factor.values, strict=True) if value != usual}
-    return [label for label in labels if label in found]
+            controls |= {
+                label for label, value in zip(labels, factor.values, strict=True) if value != usual
+            }
+    return [label for label in labels if label in controls]
 
 
 def _lies_on_lines(layout: Layout, *, is_few: bool) -> bool:
-    """Return whether the lines say more than a regression would. Few points allow no regression."""
+    """Return whether lines are more informative than a regression, which needs enough points."""
     n_cells = len(layout.labels)
-    n_further = sum(len(own[1:]) for own in layout.blocks)
-    is_in_order = is_few or n_further <= FRAGMENTED * n_cells
+    n_extra_blocks = sum(len(factor_blocks[1:]) for factor_blocks in layout.blocks)
+    is_in_order = is_few or n_extra_blocks <= FRAGMENTED * n_cells
     return is_in_order and 2 * len(layout.cells_on_no_line) < n_cells
 
 
 def _without_companions(factors: Sequence[Factor]) -> list[Factor]:
-    """Of numbers that put the points in the same order, or in its reverse, keep the first."""
+    """Keep only the first of numeric factors that sort the points in the same or reverse order."""
     kept: dict[object, Factor] = {}
     for factor in factors:
         key: object = factor.name
@@ -252,7 +286,7 @@ def _identify(factors: Sequence[Factor]) -> bool:
 
 
 def _is_in_labels(factor: Factor, labels: Sequence[str]) -> bool:
-    """Return whether labels name a factor as those of a sweep do: `rate-0.5`, or a group's choice."""
+    """Return whether the labels name a factor as in a sweep: `rate-0.5`, or a group's choice."""
     key = re.sub(r"[^\w.-]+", "-", factor.name.rpartition(".")[2]).strip("_-")
     return all(
         f"_{key}-" in f"_{label}".replace("_then-", "_") or f"_{value}_" in f"_{label}_"
@@ -262,7 +296,9 @@ def _is_in_labels(factor: Factor, labels: Sequence[str]) -> bool:
 
 
 def _with_absent_values(factors: Sequence[Factor]) -> tuple[list[int], list[Factor]]:
-    """Repeat a point for all values of a setting that it does not have, such as the share of no adversary.
+    """Repeat a point for all values of a setting that it lacks.
+
+    For example, a point without an adversary lacks the adversary's share.
 
     Returns:
         The index of each cell's point, and the factors with a value for each cell.
@@ -280,5 +316,7 @@ def _with_absent_values(factors: Sequence[Factor]) -> tuple[list[int], list[Fact
                 for level in (levels if row[axis] is None else [row[axis]])
             ]
     columns = zip(*(row for _, row in cells), strict=True)
-    filled = [replace(f, values=values) for f, values in zip(factors, columns, strict=True)]
+    filled = [
+        replace(factor, values=values) for factor, values in zip(factors, columns, strict=True)
+    ]
     return [place for place, _ in cells], filled

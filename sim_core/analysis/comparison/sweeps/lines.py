@@ -1,4 +1,4 @@
-"""Find the lines of a sweep, on which alone a claim about a factor may rest.
+"""Find the lines of a sweep, which are the only valid basis for a claim about a factor.
 
 A *line* of a factor is two or more cells that differ in that factor alone. Two lines can be compared if
 they differ in one other factor and share two levels, because those four cells show whether the two
@@ -11,7 +11,7 @@ block is tested and described by itself, since nothing says that another block b
     a and b, each swept around one base       the sweep of a                 the sweep of b
     a=1,2,3 at b=0, and a=7,8,9 at b=1        one for each value of b        none
 
-So a union of grids, a sweep around a base and a grid with failed points need no rules of their own.
+A union of grids, a sweep around a base and a grid with failed points thus need no special rules.
 
 >>> around_a_base = np.array([[0, 0], [1, 0], [2, 0], [0, 1]])
 >>> [block.tolist() for block in blocks_of(around_a_base, axis=0)]
@@ -30,7 +30,7 @@ Codes = NDArray[np.intp]
 
 
 def group_codes(codes: Codes, without: Sequence[int]) -> Codes:
-    """Number the groups of cells that agree in all factors but some."""
+    """Number the groups of cells that agree in all factors except those in `without`."""
     others = np.delete(codes, list(without), axis=1)
     if not others.shape[1]:
         return np.zeros(len(codes), dtype=np.intp)
@@ -65,57 +65,70 @@ def blocks_of(codes: Codes, axis: int) -> list[Codes]:
         [(0, 0), *_links(codes[cells[first]], axis, _levels(lines, codes[cells, axis]))]
     )
     graph = coo_array((np.ones(len(links)), tuple(links.T)), shape=(len(first), len(first)))
-    n_blocks, of_lines = connected_components(graph, directed=False)
-    blocks = [cells[of_lines[lines] == block] for block in range(n_blocks)]
+    n_blocks, block_of_line = connected_components(graph, directed=False)
+    blocks = [cells[block_of_line[lines] == block] for block in range(n_blocks)]
     return sorted(blocks, key=lambda block: (-len(block), block[0]))
 
 
 def balanced_groups(codes: Codes, axis: int, are_numbers: Sequence[bool]) -> list[Codes]:
     """Return the cells of each group of lines that may be averaged: a full grid within one block.
 
-    `are_numbers` says which factors are numbers. In a tie, choices such as algorithms are kept apart.
+    `are_numbers` says which factors are numeric. In a tie, the lines are split by a non-numeric
+    factor, such as the algorithm.
     """
     groups = []
     for cells in blocks_of(codes, axis):
         lines = group_codes(codes[cells], [axis])
-        numbers: dict[frozenset[int], int] = {}
-        alike = [
-            numbers.setdefault(own, len(numbers)) for own in _levels(lines, codes[cells, axis])
+        level_set_ids: dict[frozenset[int], int] = {}
+        line_set_ids = [
+            level_set_ids.setdefault(levels, len(level_set_ids))
+            for levels in _levels(lines, codes[cells, axis])
         ]
-        for number in range(len(numbers)):
-            groups += _full_grids(codes, cells[np.array(alike)[lines] == number], axis, are_numbers)
+        for set_id in range(len(level_set_ids)):
+            groups += _full_grids(
+                codes, cells[np.array(line_set_ids)[lines] == set_id], axis, are_numbers
+            )
     return groups
 
 
 def _full_grids(codes: Codes, cells: Codes, axis: int, are_numbers: Sequence[bool]) -> list[Codes]:
-    """Split lines with the same levels by the factor that has the fewest values, until each part is full."""
+    """Split lines with equal levels into full grids, by the factor with the fewest values."""
     if is_complete(codes[cells]):
         return [cells]
-    others = [k for k in varying_axes(codes[cells]) if k != axis]
-    chosen = min(others, key=lambda k: (len(np.unique(codes[cells, k])), are_numbers[k]))
+    others = [other for other in varying_axes(codes[cells]) if other != axis]
+    chosen = min(
+        others, key=lambda other: (len(np.unique(codes[cells, other])), are_numbers[other])
+    )
     parts = [cells[codes[cells, chosen] == code] for code in np.unique(codes[cells, chosen])]
     return [group for part in parts for group in _full_grids(codes, part, axis, are_numbers)]
 
 
 def _levels(lines: Codes, codes: Codes) -> list[frozenset[int]]:
     """Return the level codes of each line, given the line and the level code of each cell."""
-    found: list[set[int]] = [set() for _ in range(lines.max() + 1)]
+    line_levels: list[set[int]] = [set() for _ in range(lines.max() + 1)]
     for line, code in zip(lines.tolist(), codes.tolist(), strict=True):
-        found[line].add(code)
-    return list(map(frozenset, found))
+        line_levels[line].add(code)
+    return list(map(frozenset, line_levels))
 
 
 def _links(
-    of_lines: Codes, axis: int, levels: Sequence[frozenset[int]]
+    line_codes: Codes, axis: int, levels: Sequence[frozenset[int]]
 ) -> Iterator[tuple[int, int]]:
-    """Yield pairs of lines that can be compared, enough to join each block. `of_lines` has a cell of each."""
-    for other in set(varying_axes(of_lines)) - {axis}:
+    """Yield enough pairs of comparable lines to connect each block.
+
+    `line_codes` holds the level codes of one cell of each line.
+    """
+    for other in set(varying_axes(line_codes)) - {axis}:
         examples: dict[int, dict[frozenset[int], int]] = {}
-        for line, group in enumerate(group_codes(of_lines, [axis, other]).tolist()):
+        for line, group in enumerate(group_codes(line_codes, [axis, other]).tolist()):
             earlier = examples.setdefault(group, {})
-            own = levels[line]
-            if own in earlier:  # that line has all the links that this one would have
-                yield earlier[own], line
+            line_levels = levels[line]
+            if line_levels in earlier:  # that line has all the links that this one would have
+                yield earlier[line_levels], line
                 continue
-            yield from ((each, line) for theirs, each in earlier.items() if len(own & theirs) > 1)
-            earlier[own] = line
+            yield from (
+                (earlier_line, line)
+                for earlier_levels, earlier_line in earlier.items()
+                if len(line_levels & earlier_levels) > 1
+            )
+            earlier[line_levels] = line

@@ -1,22 +1,24 @@
-"""Test the effects of factors on one metric where each point has values of its own, as in a sample.
+"""Test the effects of factors on one metric if each point has its own values, as in a sample.
 
-In a grid, points that differ in one factor alone show its effect. Scattered points differ in all
-factors at once, so the effect of one drowns in those of the others. A regression removes the others:
+In a grid, points that differ in only one factor show its effect. Scattered points differ in all
+factors at once, so the effect of one factor is masked by the others. A regression removes the
+effects of the other factors:
 
 1. A lasso on polynomials of the factors and of their pairs predicts each point. It is fitted
    without that point, in five folds, so that it cannot fit the point's own noise (`_regression`).
-2. For each effect, the predicted parts of all other effects are subtracted from the means. The
-   *rest* is that effect, plus noise.
-3. For a factor, the rest is averaged in a few bins of its values, and the bins are tested and given
-   a shape like a curve of a grid. For a pair, the test asks whether the rest follows the prediction.
+2. For each effect, the predicted contributions of all other effects are subtracted from the means.
+   This *partial residual* consists of the effect and noise.
+3. For a factor, the residual is averaged in a few bins of the factor's values. The bins are tested
+   and given a shape like a curve of a grid. For a pair, the test checks whether the residual
+   follows the prediction.
 4. If points share seeds, the effect must also hold from seed to seed (`_p_over_seeds`).
 
-The rest is tested, and not the lasso's coefficients, so a poor fit only costs power. For example,
-with y = 10 a + b, a plot of y over b shows mostly the scatter that a causes. Once the predicted 10 a
-is subtracted, the rise with b is plain.
+The residual is tested, and not the lasso's coefficients, so a poor fit only costs power. For
+example, with y = 10 a + b, a plot of y over b shows mostly the scatter that a causes. Once the
+predicted 10 a is subtracted, the rise with b is obvious.
 
 Scattered points have no slices. A sentence therefore describes only the mean curve. If the factor
-interacts, it says "on average", and names no optimum (`clauses.clause_of_effect`).
+interacts, the sentence says "on average", and names no optimum (`clauses.clause_of_effect`).
 
 Polynomials separate single factors from pairs exactly. With them, the lasso finds the interaction in
 Ishigami's function from 64 points.
@@ -59,11 +61,11 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, is_constant, scale_of
 
 Parts = dict[tuple[int, ...], Values]
-"""The summands of the predictions, by the factors behind them."""
+"""The summands of the predictions, keyed by the factors that each summand depends on."""
 N_FOLDS = 5
 MAX_POINTS = 2_000
 MAX_DEGREE = 10
-# Terms of pairs to choose from, and steps of the lasso.
+# The maximum numbers of candidate terms for pairs, and of steps of the lasso.
 MAX_PRODUCTS = 400
 MAX_STEPS = 120
 
@@ -75,7 +77,7 @@ NEGLIGIBLE = 0.002
 
 
 def bins_of(factor: Factor, codes: Codes) -> Codes:
-    """Return the bin of each point: its value, or one of a few with equally many points."""
+    """Return the bin of each point: one bin per value, or a few bins of about equal size."""
     _, places, counts = np.unique(codes, return_inverse=True, return_counts=True)
     n_bins = min(MAX_BINS, max(2, len(codes) // POINTS_PER_BIN))
     if not factor.is_number or len(counts) <= n_bins:
@@ -94,54 +96,67 @@ def scattered_effects(layout: Layout, column: Column) -> tuple[list[FactorEffect
     if len(cells) < FEWEST_SCATTERED or is_constant(sample.means.values):
         is_zero = len(cells) >= FEWEST_SCATTERED
         blank = FactorEffect(column.metric, (), Shape.NONE if is_zero else Shape.UNCLEAR, 0.0, None)
-        return [replace(blank, factors=(f.name,), is_zero=is_zero) for f in layout.factors], None
+        return [
+            replace(blank, factors=(factor.name,), is_zero=is_zero) for factor in layout.factors
+        ], None
     with threadpool_limits(1):  # threads only slow down matrices of this size
         return sample.effects(_regression(layout.factors, layout.codes[cells], sample.means.values))
 
 
 def _regression(factors: Sequence[Factor], codes: Codes, means: Values) -> Parts:
-    """Return what each effect adds to each point, by a regression that has not seen that point.
+    """Return the out-of-fold contribution of each effect to each point.
 
     The points must be in a random order, because the folds take every fifth point.
     """
     from sklearn.exceptions import ConvergenceWarning
     from sklearn.linear_model import LassoLarsCV
 
-    owners, terms = _terms(factors, codes)
+    term_axes, terms = _terms(factors, codes)
     folds = np.arange(len(means)) % N_FOLDS
-    added = np.empty_like(terms)
+    contributions = np.empty_like(terms)
     parts: Parts = {(): np.empty_like(means)}
-    for is_new in (folds == fold for fold in range(N_FOLDS)):
+    for is_held_out in (folds == fold for fold in range(N_FOLDS)):
         with warnings.catch_warnings():  # an exact fit ends the search early
             warnings.simplefilter("ignore", ConvergenceWarning)
             model = LassoLarsCV(max_iter=MAX_STEPS).fit(
-                terms[~is_new], means[~is_new] / means.std()
+                terms[~is_held_out], means[~is_held_out] / means.std()
             )
-        added[is_new] = terms[is_new] * model.coef_ * means.std()
-        parts[()][is_new] = model.intercept_ * means.std()
-    for owner, column in zip(owners, added.T, strict=True):
-        parts[owner] = parts.get(owner, 0) + column
+        contributions[is_held_out] = terms[is_held_out] * model.coef_ * means.std()
+        parts[()][is_held_out] = model.intercept_ * means.std()
+    for axes, column in zip(term_axes, contributions.T, strict=True):
+        parts[axes] = parts.get(axes, 0) + column
     return parts
 
 
 def _terms(factors: Sequence[Factor], codes: Codes) -> tuple[list[tuple[int, ...]], Values]:
-    """Return the factors behind each term, and `[points, terms]`. Simple terms are larger, so they enter first."""
-    alone = [
+    """Return the factors of each term, and the terms as `[points, terms]`.
+
+    Simple terms are scaled to be larger, so they enter the lasso first.
+    """
+    single_terms = [
         (degree, (axis,), column)
         for axis, factor in enumerate(factors)
         for degree, column in _polynomials(factor, codes[:, axis])
     ]
     pairs = (
-        (a, b) for a, b in combinations(alone, 2) if a[1] != b[1] and a[0] * b[0] <= MAX_DEGREE
+        (first, second)
+        for first, second in combinations(single_terms, 2)
+        if first[1] != second[1] and first[0] * second[0] <= MAX_DEGREE
     )
     simplest = nsmallest(MAX_PRODUCTS, pairs, key=lambda pair: pair[0][0] * pair[1][0])
-    every = [*alone, *((2 * a[0] * b[0], a[1] + b[1], a[2] * b[2]) for a, b in simplest)]
-    columns = [column / degree**0.25 for degree, _, column in every]
-    return [owner for _, owner, _ in every], np.array(columns).T
+    all_terms = [
+        *single_terms,
+        *(
+            (2 * first[0] * second[0], first[1] + second[1], first[2] * second[2])
+            for first, second in simplest
+        ),
+    ]
+    columns = [column / degree**0.25 for degree, _, column in all_terms]
+    return [axes for _, axes, _ in all_terms], np.array(columns).T
 
 
 def _polynomials(factor: Factor, codes: Codes) -> list[tuple[int, Values]]:
-    """Return columns with mean 0 and variance 1, with their degrees. Numbers count by their ranks."""
+    """Return standardized columns with their degrees. Numeric values enter as ranks."""
     _, places, counts = np.unique(codes, return_inverse=True, return_counts=True)
     ranks = (2 * np.cumsum(counts) - counts)[places] / len(codes) - 1
     if factor.is_number or len(counts) <= 2:
@@ -149,7 +164,9 @@ def _polynomials(factor: Factor, codes: Codes) -> list[tuple[int, Values]]:
     else:
         columns = np.eye(len(counts))[places]
     columns = (columns - columns.mean(axis=0)) / columns.std(axis=0)
-    return [(k if factor.is_number else 1, column) for k, column in enumerate(columns.T, 1)]
+    return [
+        (degree if factor.is_number else 1, column) for degree, column in enumerate(columns.T, 1)
+    ]
 
 
 class _Means:
@@ -168,45 +185,54 @@ class _Means:
     def effects(self, parts: Parts) -> tuple[list[FactorEffect], float]:
         means = self.means.values
         errors = means - sum(parts.values())
-        rests = (errors + parts.get((axis,), 0) for axis in range(len(self._factors)))
-        found = [
-            self._of_factor(k, rest - rest.mean() + means.mean()) for k, rest in enumerate(rests)
+        residuals = (errors + parts.get((axis,), 0) for axis in range(len(self._factors)))
+        effects = [
+            self._of_factor(axis, residual - residual.mean() + means.mean())
+            for axis, residual in enumerate(residuals)
         ]
-        pairs = sorted((axes for axes in parts if len(axes) == 2), key=lambda k: -parts[k].var())
-        found += [self._of_pair(k, parts[k], errors + parts[k]) for k in pairs[:MAX_PAIRS]]
-        # The shares are estimated one by one, so they can add up to more than there is.
+        pairs = sorted(
+            (axes for axes in parts if len(axes) == 2), key=lambda axes: -parts[axes].var()
+        )
+        effects += [
+            self._of_pair(axes, parts[axes], errors + parts[axes]) for axes in pairs[:MAX_PAIRS]
+        ]
+        # The shares are estimated separately, so their sum can exceed the total.
         excess = max(
-            1.0, sum(effect.share for effect in found) / min(1.0, means.var() / self._variance)
+            1.0, sum(effect.share for effect in effects) / min(1.0, means.var() / self._variance)
         )
         fit = 1 - float((errors**2).mean() / means.var())
-        return [replace(effect, share=float(effect.share / excess)) for effect in found], fit
+        return [replace(effect, share=float(effect.share / excess)) for effect in effects], fit
 
-    def _of_factor(self, axis: int, rest: Values) -> FactorEffect:
+    def _of_factor(self, axis: int, residual: Values) -> FactorEffect:
         factor = self._factors[axis]
         codes = self._codes[:, axis]
-        n = len(rest)
+        n_points = len(residual)
         bins = bins_of(factor, codes)
         sizes = np.bincount(bins)
         weights = averaging(bins)
         effect = FactorEffect(self._column.metric, (factor.name,), Shape.UNCLEAR, 0.0, None)
-        if not 1 < len(sizes) < n:
+        if not 1 < len(sizes) < n_points:
             return effect
-        scatter = rest - (rest @ weights)[bins]
-        pooled = max(float(scatter @ scatter) / (n - len(sizes)), (10 * ROUNDING) ** 2)
-        # Each bin has its own variance, steadied by that of all, which counts as one more point.
+        scatter = residual - (residual @ weights)[bins]
+        pooled = max(float(scatter @ scatter) / (n_points - len(sizes)), (10 * ROUNDING) ** 2)
+        # Each bin's variance is stabilized by the pooled variance, which counts as one more point.
         variances = (np.bincount(bins, scatter**2) + pooled) / sizes
-        profile = with_errors(rest, np.sqrt(variances[bins]), 1 - len(sizes) / n).combined(weights)
-        waves = contrasts(len(sizes), len(sizes), is_ordered=factor.is_number)
-        of_points = profile.combined(waves).p_of_all()
-        is_plain = of_points < PLAIN and max(map(len, self._column.finite.values())) <= FEW_SEEDS
-        p = max(of_points, self._p_over_seeds(weights @ waves, rest))
-        share = max(0.0, float(rest.var(ddof=1)) - pooled) / self._variance
+        profile = with_errors(
+            residual, np.sqrt(variances[bins]), 1 - len(sizes) / n_points
+        ).combined(weights)
+        bin_contrasts = contrasts(len(sizes), len(sizes), is_ordered=factor.is_number)
+        p_over_points = profile.combined(bin_contrasts).p_of_all()
+        is_plain = (
+            p_over_points < PLAIN and max(map(len, self._column.finite.values())) <= FEW_SEEDS
+        )
+        p = max(p_over_points, self._p_over_seeds(weights @ bin_contrasts, residual))
+        share = max(0.0, float(residual.var(ddof=1)) - pooled) / self._variance
         middles = [int(np.median(codes[bins == k])) for k in range(len(sizes))]
         levels = [factor.levels[code] for code in middles]
         means = tuple(map(Mean, levels, (profile.values * self._scale).tolist()))
         effect = replace(effect, share=share, p=p, means=means, is_plain=is_plain)
         if (p >= self._column.alpha and not is_plain) or share < NEGLIGIBLE:
-            is_small = bool(rest.var() < NEGLIGIBLE * self._variance)
+            is_small = bool(residual.var() < NEGLIGIBLE * self._variance)
             return replace(
                 effect, shape=Shape.NONE if is_small else Shape.UNCLEAR, is_small=is_small
             )
@@ -214,30 +240,30 @@ class _Means:
         if shape in MONOTONE_SHAPES:
             jump = jump_of(profile, np.array(factor.positions)[middles])
             effect = replace(effect, jump=jump and (levels[jump[0]], levels[jump[1]]))
-        ends = (self._labels[place] for place in (rest.argmin(), rest.argmax()))
+        ends = (self._labels[place] for place in (residual.argmin(), residual.argmax()))
         return replace(
             effect,
             shape=shape,
             cautions=self._column.cautions_for(*ends),
         )
 
-    def _of_pair(self, axes: Sequence[int], joint: Values, rest: Values) -> FactorEffect:
-        """Test whether the predicted interaction is there in what the single factors leave."""
+    def _of_pair(self, axes: Sequence[int], joint: Values, residual: Values) -> FactorEffect:
+        """Test whether the predicted interaction is present in the partial residual."""
         from scipy.special import stdtr
 
         names = tuple(self._factors[axis].name for axis in axes)
         joint = joint - joint.mean()
-        products = joint * (rest - rest.mean())
+        products = joint * (residual - residual.mean())
         # Each point is in the predictions of the others, which doubles the variance of this mean.
-        error = max(float(products.std(ddof=1)) * (2 / len(rest)) ** 0.5, ROUNDING**2)
-        p = float(stdtr(len(rest) - 1, -products.mean() / error))
-        p = max(p, self._p_over_seeds(joint[:, None], rest))
-        share = max(0.0, float(rest.var() - (rest - joint).var())) / self._variance
+        error = max(float(products.std(ddof=1)) * (2 / len(residual)) ** 0.5, ROUNDING**2)
+        p = float(stdtr(len(residual) - 1, -products.mean() / error))
+        p = max(p, self._p_over_seeds(joint[:, None], residual))
+        share = max(0.0, float(residual.var() - (residual - joint).var())) / self._variance
         is_shown = p < self._column.alpha and share >= NEGLIGIBLE
         shape = Shape.DIFFERS if is_shown else Shape.UNCLEAR
         return FactorEffect(self._column.metric, names, shape, share, p)
 
-    def _p_over_seeds(self, weights: Values, rest: Values) -> float:
+    def _p_over_seeds(self, weights: Values, residual: Values) -> float:
         """Test against the differences between seeds, which more points do not average out."""
-        sums = replace(self.means, values=rest).combined(weights)
+        sums = replace(self.means, values=residual).combined(weights)
         return 0.0 if sums.is_exact else sums.p_of_all()

@@ -5,15 +5,16 @@
       grazed: [parameters.deer=20, "parameters.rain=1,2,3"]
       burnt: [parameters.fires=3, "parameters.rain=1,2,3"]
 
-The settings `deer` and `fires` have one value in each part, so the part *determines* them. As factors they
-would answer a question that was not asked, with values such as "deer is (none)". The other settings take
-the same combinations in every part. So the factors of this study are `part` and `rain`.
+The settings `deer` and `fires` have one value in each part, so the part *determines* them. As
+factors, they would answer a question that was not asked, with values such as "deer is (none)". The
+other settings take the same combinations in every part. The factors of this study are therefore
+`part` and `rain`.
 
-The determined settings stay if they say more than the names of the parts:
+The determined settings remain factors if they are more informative than the names of the parts:
 
-- They are one number with three values or more, which has a curve.
-- They are a full grid of several factors, which have an effect each, and every part sets them all.
-- The parts have no names of their own, as the `part1` and `part2` of a list in Python.
+- They are a single numeric setting with at least three values, which gives a curve.
+- They form a full grid of several factors, each with its own effect, and every part sets them all.
+- The parts have only default names, such as `part1` and `part2` for a list in Python.
 """
 
 from __future__ import annotations
@@ -32,7 +33,10 @@ FEWEST_ON_A_CURVE = 3
 
 
 def as_scenarios(points: Sequence[PointResult]) -> list[PointResult] | None:
-    """Return the points with their part in place of the settings that it determines, or None if it is no factor."""
+    """Return the points with their part in place of the settings that the part determines.
+
+    The result is None if the part is not a factor.
+    """
     names = list(map(_scenario_of, points))
     scenarios: dict[str, list[PointResult]] = {}
     for name, point in zip(names, points, strict=True):
@@ -40,10 +44,15 @@ def as_scenarios(points: Sequence[PointResult]) -> list[PointResult] | None:
     if len(scenarios) < 2 or "" in scenarios or all(map(UNNAMED.fullmatch, scenarios)):
         return None
     keys = list(dict.fromkeys(key for point in points for key in point.values))
-    swept = [key for key in keys if any(_varies(key, own) for own in scenarios.values())]
+    swept = [
+        key
+        for key in keys
+        if any(_varies(key, scenario_points) for scenario_points in scenarios.values())
+    ]
     determined = [key for key in keys if key not in swept and _varies(key, points)]
     first, *others = (
-        {tuple(map(point.values.get, swept)) for point in own} for own in scenarios.values()
+        {tuple(map(point.values.get, swept)) for point in scenario_points}
+        for scenario_points in scenarios.values()
     )
     if not determined or any(grid != first for grid in others):
         return None
@@ -57,9 +66,14 @@ def as_scenarios(points: Sequence[PointResult]) -> list[PointResult] | None:
 
 
 def _scenario_of(point: PointResult) -> str:
-    """Return the name of a point's part. In joined studies, the part `a_low` stands for the study `a` too."""
+    """Return the name of a point's part.
+
+    In joined studies, the part `a_low` also represents the study `a`.
+    """
     parts = point.parts
-    return "+".join(p for p in parts if not any(other.startswith(f"{p}_") for other in parts))
+    return "+".join(
+        part for part in parts if not any(other.startswith(f"{part}_") for other in parts)
+    )
 
 
 def _values_of(point: PointResult, keys: Sequence[str]) -> dict[str, object]:
@@ -72,8 +86,8 @@ def _varies(key: str, points: Sequence[PointResult]) -> bool:
 
 def _say_more(determined: Sequence[str], points: Sequence[PointResult], n_parts: int) -> bool:
     """Return whether the settings that the parts determine are a curve or a grid of their own."""
-    alone = [replace(point, values=_values_of(point, determined)) for point in points]
-    factors = factors_of(alone, keeps_groups=True)
+    reduced_points = [replace(point, values=_values_of(point, determined)) for point in points]
+    factors = factors_of(reduced_points, keeps_groups=True)
     if math.prod(len(factor.levels) for factor in factors) != n_parts:
         return False
     if len(determined) == 1:

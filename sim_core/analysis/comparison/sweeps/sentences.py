@@ -1,4 +1,4 @@
-"""What a sweep has found, in words. `slices.py` decides what may be said about a factor."""
+"""Put the findings of a sweep into words. `slices.py` decides which claims are supported."""
 
 from __future__ import annotations
 
@@ -38,29 +38,33 @@ NOTABLE = 0.01
 """A sentence leaves out interactions with a smaller share of the variance."""
 POOR_FIT = 0.5
 NEAR = 4
-"""An effect is near a finding if its p-value is below this multiple of the level."""
+"""An effect is nearly a finding if its p-value is below this multiple of the significance level."""
 
 
 def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: bool = False) -> str:
-    """Say how an outcome with findings depends on each factor. `when` follows its name.
+    """Describe how an outcome with findings depends on each factor.
 
-    A brief sentence leaves out how curves of the same shape differ.
+    Args:
+        sweep: The analysed sweep.
+        response: The effects on the outcome.
+        when: The words that follow the name of the outcome.
+        is_brief: Whether to leave out how curves of the same shape differ.
     """
     layout = sweep.layout
-    pairs = [e for e in response.shown if len(e.factors) == 2]
+    pairs = [effect for effect in response.shown if len(effect.factors) == 2]
     if layout.is_grid:
-        found = description_of(sweep, response)
-        clauses = _of_grid(layout, response, found, is_brief=is_brief)
-        pairs = [pair for pair in pairs if not found.explains(pair)]
+        description = description_of(sweep, response)
+        clauses = _of_grid(layout, response, description, is_brief=is_brief)
+        pairs = [pair for pair in pairs if not description.explains(pair)]
     else:
-        found = Description({}, None)
+        description = Description({}, None)
         clauses = _of_sample(layout, response)
     parts = list(clauses.values())[:MAX_CLAUSES]
-    rest = list(map(layout.short_name, clauses))[MAX_CLAUSES:]
-    if rest:
-        parts.append(f"depends less on {some(rest)}")
-    if found.extreme is not None:
-        parts.append(clause_of_extreme(layout, found.extreme))
+    remaining_names = list(map(layout.short_name, clauses))[MAX_CLAUSES:]
+    if remaining_names:
+        parts.append(f"depends less on {some(remaining_names)}")
+    if description.extreme is not None:
+        parts.append(clause_of_extreme(layout, description.extreme))
     pairs = [pair for pair in pairs if pair.share >= NOTABLE or not parts]
     if pairs:
         parts.append(_on_pairs(layout, pairs, is_first=not parts))
@@ -72,14 +76,14 @@ def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: b
 
 
 def _of_grid(
-    layout: Layout, response: Response, found: Description, *, is_brief: bool
+    layout: Layout, response: Response, description: Description, *, is_brief: bool
 ) -> dict[str, str]:
     clauses = {}
-    for name, claims in found.claims.items():
-        own = response.effects[layout.axis(name)]
-        told = list(map(_briefly, claims)) if is_brief else claims
-        clauses[name] = clause_of_claims(layout, told, is_small=own.is_small)
-        if own.unconfirmed:
+    for name, claims in description.claims.items():
+        effect = response.effects[layout.axis(name)]
+        reported = list(map(_briefly, claims)) if is_brief else claims
+        clauses[name] = clause_of_claims(layout, reported, is_small=effect.is_small)
+        if effect.unconfirmed:
             clauses[name] += ", unconfirmed"
     return clauses
 
@@ -87,13 +91,15 @@ def _of_grid(
 def _briefly(claim: FactorClaim) -> FactorClaim:
     if not isinstance(claim, CurveClaim):
         return claim
-    steep = [each for each in claim.stretches if each.part not in FLAT_PARTS]
+    steep = [stretch for stretch in claim.stretches if stretch.part not in FLAT_PARTS]
     return replace(claim, stretches=tuple(steep or claim.stretches), thresholds=(), strongest=None)
 
 
 def _of_sample(layout: Layout, response: Response) -> dict[str, str]:
-    alone = [effect for effect in response.shown if len(effect.factors) == 1]
-    clauses = {e.factors[0]: clause_of_effect(layout, response, e) for e in alone}
+    main_effects = [effect for effect in response.shown if len(effect.factors) == 1]
+    clauses = {
+        effect.factors[0]: clause_of_effect(layout, response, effect) for effect in main_effects
+    }
     for effect in response.unconfirmed:
         clauses[effect.factors[0]] = f"{clause_of_effect(layout, response, effect)}, unconfirmed"
     return clauses
@@ -130,7 +136,7 @@ def _on_other_factors(layout: Layout, response: Response) -> Iterator[str]:
 
 
 def absence_in_words(effects: Sequence[FactorEffect]) -> str:
-    """Say how firmly some effects that are no findings have been ruled out."""
+    """Describe how firmly some effects that are not findings have been ruled out."""
     if not any(effect.is_estimable for effect in effects):
         return "too few points to show an effect"
     if all(effect.is_zero for effect in effects):
@@ -147,7 +153,11 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
         return f"{names} interact" if effect.is_shown else f"{names} have no clear interaction"
     if not effect.is_shown:
         return f"{names} has {absence_in_words([effect])} on average"
-    response = next(r for r in (*sweep.responses, *sweep.further) if r.metric == effect.metric)
+    response = next(
+        candidate
+        for candidate in (*sweep.responses, *sweep.further)
+        if candidate.metric == effect.metric
+    )
     if layout.is_grid:
         claims = claims_on(response, layout.axis(effect.factors[0]))
         clause = clause_of_claims(layout, claims, is_small=effect.is_small)
@@ -157,13 +167,15 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
 
 
 def on_groups(sweep: Sweep, response: Response) -> str:
-    """Give the two groups of runs at one point, and how their shares follow the strongest factor."""
+    """Describe the two groups at one point, and how their shares follow the strongest factor."""
     assert response.groups is not None
     layout = sweep.layout
     (cut, cell) = response.groups
     finite = response.column.finite
     values = finite[layout.labels[cell]]
-    low, high = distinct([float(np.median(values[own])) for own in (values <= cut, values > cut)])
+    low, high = distinct(
+        [float(np.median(values[in_group])) for in_group in (values <= cut, values > cut)]
+    )
     share = float((values > cut).mean())
     text = (
         f"{as_subject(response.column.words)} has two outcomes, so a mean can describe no run: at {layout.settings(cell)}, "
@@ -174,11 +186,11 @@ def on_groups(sweep: Sweep, response: Response) -> str:
     above = {level for label, level in cells if label in finite and (finite[label] > cut).any()}
     if not (layout.is_grid and factor.is_number) or len(finite) < len(set(layout.labels)):
         return text
-    for side, none in (("up to", factor.levels), ("from", factor.levels[::-1])):
-        n = next(place for place, level in enumerate(none) if level in above)
-        if n:
-            preposition = side if n > 1 else "at"
-            where = f"{preposition} {factor.short_name} {factor.text(none[n - 1])}"
+    for side, levels in (("up to", factor.levels), ("from", factor.levels[::-1])):
+        n_below = next(place for place, level in enumerate(levels) if level in above)
+        if n_below:
+            preposition = side if n_below > 1 else "at"
+            where = f"{preposition} {factor.short_name} {factor.text(levels[n_below - 1])}"
             return f"{text}. No run exceeds {cut:,.12g} {where}"
     return text
 
@@ -187,28 +199,43 @@ def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
     """Name or count the metrics that get no sentence of their own."""
     copies = [response for response in untold if response.repeats]
     untold = [response for response in untold if not response.repeats]
-    found = [response for response in untold if response.has_finding]
-    if found:
-        involved = (name for r in found for e in r.shown for name in e.factors)
+    with_findings = [response for response in untold if response.has_finding]
+    if with_findings:
+        involved = (
+            name
+            for response in with_findings
+            for effect in response.shown
+            for name in effect.factors
+        )
         factors = dict.fromkeys(map(sweep.layout.short_name, involved))
-        names = some([response.metric for response in found])
-        verb = "depends" if len(found) == 1 else "depend"
+        names = some([response.metric for response in with_findings])
+        verb = "depends" if len(with_findings) == 1 else "depend"
         causes = " or ".join(factors) if 0 < len(factors) < 4 else "the factors"
         yield f"{names} also {verb} on {causes}"
     groups: dict[str, list[str]] = {}
-    for each in (r for r in untold if not r.has_finding and r.constant is None):
-        groups.setdefault(absence_in_words(each.effects), []).append(each.metric)
+    for response in (
+        response for response in untold if not response.has_finding and response.constant is None
+    ):
+        groups.setdefault(absence_in_words(response.effects), []).append(response.metric)
     if groups:
         yield "; ".join(f"{words} on {some(names)}" for words, names in groups.items())
-    said = [each for each in copies if not each.column.is_derived]
-    echoes = [each.metric for each in said if each.repeats == SETTING]
+    reported_copies = [response for response in copies if not response.column.is_derived]
+    echoes = [response.metric for response in reported_copies if response.repeats == SETTING]
     if echoes:
         predicate = "repeats a setting" if len(echoes) == 1 else "repeat settings"
         yield f"{some(echoes)} only {predicate}"
-    equal = [f"{each.metric} equals {each.repeats}" for each in said if each.repeats != SETTING]
+    equal = [
+        f"{response.metric} equals {response.repeats}"
+        for response in reported_copies
+        if response.repeats != SETTING
+    ]
     if equal:
         yield "; ".join(equal[:2])
-    fixed = [r for r in untold if r.constant is not None and not r.has_finding]
+    fixed = [
+        response
+        for response in untold
+        if response.constant is not None and not response.has_finding
+    ]
     if fixed:
         yield f"the same in all runs: {some(list(map(_constant, fixed)))}"
     if sweep.not_analysed:
@@ -216,16 +243,25 @@ def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
 
 
 def _constant(response: Response) -> str:
-    courses = (course for own in response.column.courses.values() for course in own.values())
+    courses = (
+        course
+        for point_courses in response.column.courses.values()
+        for course in point_courses.values()
+    )
     has_changed = any(course.pattern != Pattern.CONSTANT for course in courses)
     text = f"{response.metric} = {response.constant:.6g}"
     return f"{text} at the end" if has_changed else text
 
 
 def on_nearest(sweep: Sweep) -> Iterator[str]:
-    """Name the effect that has come nearest to a finding, so that the user knows what more runs may show."""
-    tested = [(e.p_holm, r, e) for r in sweep.responses for e in r.effects if e.p_holm is not None]
-    for p, response, effect in sorted(tested, key=lambda each: each[0])[:1]:
+    """Name the effect that is nearest to a finding, as a hint of what more runs may show."""
+    tested = [
+        (effect.p_holm, response, effect)
+        for response in sweep.responses
+        for effect in response.effects
+        if effect.p_holm is not None
+    ]
+    for p, response, effect in sorted(tested, key=lambda test: test[0])[:1]:
         if response.column.alpha <= p < NEAR * response.column.alpha:
             factors = " and ".join(map(sweep.layout.short_name, effect.factors))
             yield (
@@ -249,7 +285,7 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
     layout = sweep.layout
     column = sweep.lead.column
     n_runs = sum(map(len, column.points.values()))
-    lost = {label: own.n_lost for label, own in column.points.items()}
+    lost = {label: runs.n_lost for label, runs in column.points.items()}
     n_lost = sum(lost.values())
     if n_lost:
         where = _where(layout, [bool(lost[label]) for label in layout.labels])
@@ -264,12 +300,16 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
 
 
 def on_lone_points(sweep: Sweep) -> Iterator[str]:
-    """Give the leading outcome of the points that no claim about a factor uses, such as a control."""
+    """Report the leading outcome at points that no claim about a factor uses, such as a control."""
     layout = sweep.layout
     column = sweep.lead.column
     cells = layout.cells_on_no_line if layout.is_grid else []
     labels = dict.fromkeys([*layout.controls, *(layout.labels[cell] for cell in cells)])
-    means = [f"{plain(mean_of(column.finite[x]))} at {x}" for x in labels if x in column.finite]
+    means = [
+        f"{plain(mean_of(column.finite[label]))} at {label}"
+        for label in labels
+        if label in column.finite
+    ]
     if means:
         subject = "that point, which differs" if len(means) == 1 else "those points, which differ"
         yield (
@@ -282,34 +322,36 @@ def on_undefined(layout: Layout, response: Response) -> str:
     """Say which finished runs have no finite value of a metric, if any."""
     lacking = response.n_undefined
     n_finite = sum(map(len, response.column.finite.values()))
-    n = sum(lacking.values())
-    if not n:
+    n_lacking = sum(lacking.values())
+    if not n_lacking:
         return ""
     where = _where(layout, [bool(lacking[label]) for label in layout.labels])
-    verb = "has" if n == 1 else "have"
-    return f"{n:,} of {n + n_finite:,} runs {verb} no finite value, {where}"
+    verb = "has" if n_lacking == 1 else "have"
+    return f"{n_lacking:,} of {n_lacking + n_finite:,} runs {verb} no finite value, {where}"
 
 
 def _where(layout: Layout, is_affected: Sequence[bool]) -> str:
-    """Say what some cells have in common."""
+    """Describe the settings that the affected cells have in common."""
     cells = np.flatnonzero(is_affected)
-    n = len({layout.labels[cell] for cell in cells})
-    if n == 1:
+    n_points = len({layout.labels[cell] for cell in cells})
+    if n_points == 1:
         point = layout.settings(cells[0]) if len(cells) == 1 else layout.labels[cells[0]]
         return f"at {point}"
     columns = zip(layout.factors, layout.codes[cells].T, strict=True)
-    # Scattered points share a range only if chance would rarely put all n of them so close together.
-    most = 0.75 if layout.is_grid else min(0.75, (0.01 / n) ** (1 / (n - 1)))
-    common = [text for f, codes in columns if (text := _range(f, sorted(set(codes)), most))]
+    # Scattered points share a range only if chance would rarely put all of them so close together.
+    max_share = 0.75 if layout.is_grid else min(0.75, (0.01 / n_points) ** (1 / (n_points - 1)))
+    common = [
+        text for factor, codes in columns if (text := _range(factor, sorted(set(codes)), max_share))
+    ]
     if not common:
-        return f"at {n:,} points"
-    return f"at {n:,} points with {', '.join(common)}"
+        return f"at {n_points:,} points"
+    return f"at {n_points:,} points with {', '.join(common)}"
 
 
-def _range(factor: Factor, codes: Sequence[int], most: float) -> str:
-    """Name some values of a factor, if they span at most this share of all."""
+def _range(factor: Factor, codes: Sequence[int], max_share: float) -> str:
+    """Name some values of a factor, if they span at most `max_share` of its levels."""
     first, last = (factor.text(factor.levels[code]) for code in (codes[0], codes[-1]))
     if len(codes) == 1:
         return f"{factor.short_name} {first}"
-    is_part = factor.is_number and codes[-1] - codes[0] + 1 <= most * len(factor.levels)
+    is_part = factor.is_number and codes[-1] - codes[0] + 1 <= max_share * len(factor.levels)
     return f"{factor.short_name} {first} to {last}" if is_part else ""

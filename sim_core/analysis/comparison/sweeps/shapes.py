@@ -1,9 +1,9 @@
 """Name the shape of a curve whose means are known to differ: it rises, falls, peaks or dips.
 
-Noisy means nearly always have a highest one somewhere inside, and calling that a peak would send
-the user to an optimum that does not exist. So `shape_of` looks at *moves*, which are the differences
-between any two levels. A move counts if it is significant among all moves, and is not tiny beside
-the range of the curve.
+Noisy means nearly always have their maximum at some inner level, and calling it a peak would send
+the user to an optimum that does not exist. `shape_of` therefore examines *moves*, which are the
+differences between any two levels. A move counts if it is significant among all moves, and is not
+tiny compared with the range of the curve.
 
 - If a move up is followed by a move down, the curve peaks. In the other order, it dips.
 - If no move goes down, and the means lie close to a rising curve, it rises. Likewise, it falls.
@@ -34,13 +34,13 @@ MAX_COMPARED = 32
 """More levels are averaged with their neighbours before they are compared in pairs."""
 N_STRETCHES = 10
 SMOOTH = 0.7
-"""The share of a long curve's variance that the means of its stretches must have to stand for it."""
+"""The share of a long curve's variance that the means of its stretches need to represent it."""
 LEAST_TURN = 0.05
-"""A move counts from this share of the range on."""
+"""A move counts if it exceeds this share of the range."""
 LEAST_RATIO = 1.2
-"""If the means span powers of ten, a move also counts from this ratio on."""
+"""If the means span powers of ten, a move also counts if it exceeds this ratio."""
 SECOND_TURN = 0.12
-"""A curve is more than a peak if it also sinks this share of its range below both its ends."""
+"""A curve is not a simple peak if it also sinks this share of its range below both its ends."""
 MONOTONE = 0.7
 """Share of the variance of the means that a curve without turns must explain."""
 STEEP = 1.5
@@ -50,7 +50,7 @@ CLEAR = 3.5
 
 
 class Shape(StrEnum):
-    """What a factor does to a metric."""
+    """The form of a factor's effect on a metric."""
 
     RISES = "rises"
     FALLS = "falls"
@@ -68,32 +68,34 @@ TURNS = (Shape.PEAKS, Shape.DIPS)
 
 
 def _coarse(profile: Estimates) -> Estimates:
-    n = len(profile.values)
-    if n <= MAX_COMPARED and isinstance(profile.noise, np.ndarray):
+    n_levels = len(profile.values)
+    if n_levels <= MAX_COMPARED and isinstance(profile.noise, np.ndarray):
         return profile.compact()
-    return profile.combined(averaging(np.arange(n) * min(n, MAX_COMPARED) // n)).compact()
+    return profile.combined(
+        averaging(np.arange(n_levels) * min(n_levels, MAX_COMPARED) // n_levels)
+    ).compact()
 
 
 def pairwise(profile: Estimates) -> tuple[Estimates, Codes, Codes]:
-    """Return each mean minus each earlier one, with the places of the earlier and of the later."""
+    """Return each mean minus each earlier mean, with the indices of the earlier and the later."""
     profile = _coarse(profile)
-    n = len(profile.values)
-    earlier, later = np.triu_indices(n, 1)
-    differences = profile.combined(np.eye(n)[:, later] - np.eye(n)[:, earlier])
+    n_levels = len(profile.values)
+    earlier, later = np.triu_indices(n_levels, 1)
+    differences = profile.combined(np.eye(n_levels)[:, later] - np.eye(n_levels)[:, earlier])
     return differences, earlier, later
 
 
 def shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool = False) -> Shape:
-    """Return the shape of means that are known to differ. A turn needs evidence for both its sides.
+    """Return the shape of means that are known to differ. A turn needs evidence for both sides.
 
-    A long curve nearly always has some ripples that pass the test. If it has no simple shape, and the
-    means of its stretches are close to it, then it has the shape of those.
+    A long curve nearly always has some ripples that pass the test. If such a curve has no simple
+    shape, but is well approximated by the means of its stretches, it gets the shape of those means.
     """
     shape = _shape_of(profile, alpha, are_logarithms=are_logarithms)
-    n = len(profile.values)
-    if shape != Shape.DIFFERS or n < 2 * N_STRETCHES:
+    n_levels = len(profile.values)
+    if shape != Shape.DIFFERS or n_levels < 2 * N_STRETCHES:
         return shape
-    stretches = np.arange(n) * N_STRETCHES // n
+    stretches = np.arange(n_levels) * N_STRETCHES // n_levels
     smooth = profile.combined(averaging(stretches))
     if smooth.values[stretches].var() < SMOOTH * profile.values.var():
         return shape
@@ -103,12 +105,12 @@ def shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool = False) 
 def _shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool) -> Shape:
     (moves, earlier, later) = pairwise(profile)
     means = _coarse(profile).values
-    least: float | Values = LEAST_TURN * np.ptp(means)
+    min_move: float | Values = LEAST_TURN * np.ptp(means)
     if are_logarithms:
-        least = min(LEAST_TURN * np.ptp(means), np.log(LEAST_RATIO))
+        min_move = min(LEAST_TURN * np.ptp(means), np.log(LEAST_RATIO))
     elif means.min() > means.max() / 1e12 > 0:  # a doubling among the small means still counts
-        least = np.minimum(np.minimum(means[earlier], means[later]), least)
-    is_shown = _are_shown(moves, alpha) & (abs(moves.values) > least)
+        min_move = np.minimum(np.minimum(means[earlier], means[later]), min_move)
+    is_shown = _are_shown(moves, alpha) & (abs(moves.values) > min_move)
     up = is_shown & (moves.values > 0)
     down = is_shown & (moves.values < 0)
     if up.any() and down.any():
@@ -125,7 +127,7 @@ def _shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool) -> Shap
 
 
 def _are_shown(moves: Estimates, alpha: float) -> np.typing.NDArray[np.bool_]:
-    """Test each move by its own noise, and by that of all moves, which is known better."""
+    """Test each move against its own noise, and against the more reliable noise of all moves."""
     from scipy.special import stdtr
 
     p = moves.p_of_each()
@@ -141,26 +143,28 @@ def _rises(means: Values) -> bool:
 
 
 def jump_of(profile: Estimates, levels: Values) -> tuple[int, int] | None:
-    """Return the nearest two places between which a rise or fall does most of its change, if it is steep."""
+    """Return the closest two indices that enclose most of a rise or fall, if that part is steep."""
     means = profile.values
-    n = len(levels)
+    n_levels = len(levels)
     sign = np.sign(means[-1] - means[0])
-    whole = np.ptp(means)
+    total_change = np.ptp(means)
     error = np.median(np.linalg.norm(np.diff(profile.noise), axis=0))
-    for width in range(1, max(1, (n - 1) // 3) + 1):
+    for width in range(1, max(1, (n_levels - 1) // 3) + 1):
         changes = sign * (means[width:] - means[:-width])
         first = int(changes.argmax())
         last = first + width
-        if changes[first] > whole * (1 / 2 if width == 1 else 2 / 3):
-            even = max(width / (n - 1), (levels[last] - levels[first]) / np.ptp(levels))
-            is_clear = changes[first] - even * whole > CLEAR * error
-            if is_clear and changes[first] >= STEEP * even * whole:
+        if changes[first] > total_change * (1 / 2 if width == 1 else 2 / 3):
+            linear_share = max(
+                width / (n_levels - 1), (levels[last] - levels[first]) / np.ptp(levels)
+            )
+            is_clear = changes[first] - linear_share * total_change > CLEAR * error
+            if is_clear and changes[first] >= STEEP * linear_share * total_change:
                 return first, last
     return None
 
 
 def landmarks_of(shape: Shape, means: Values) -> list[int]:
-    """Return the places of the means that show a shape."""
+    """Return the indices of the means that show a shape."""
     lowest = int(means.argmin())
     highest = int(means.argmax())
     last = len(means) - 1

@@ -17,7 +17,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.surface import Cells, Curve, 
 
 MAX_SLICES = 150
 Place = tuple[int, ...]
-"""The number of each partner's part in a slice."""
+"""The index of each partner's part in a slice."""
 
 
 class Slicing:
@@ -36,7 +36,7 @@ class Slicing:
         return self._ranges[partner]
 
     def parts(self, partner: int) -> Codes:
-        """Return the number of a partner's part in each cell."""
+        """Return the index of a partner's part for each cell."""
         starts = [codes[0] for codes in self._ranges_of(partner)]
         return np.searchsorted(starts, self._surface.codes[:, partner], side="right") - 1
 
@@ -51,7 +51,7 @@ class Slicing:
         return Range(first, others[-1]) if others else first
 
     def curves(self, partners: Sequence[int]) -> dict[Place, Curve]:
-        """Return the curve of each slice by some factors. There is none if they are too many."""
+        """Return the curve of each slice by `partners`, or none if the slices are too many."""
         key = tuple(partners)
         if key not in self._curves:
             self._curves[key] = self._new_curves(key)
@@ -69,13 +69,13 @@ class Slicing:
         return {place: curve for place, curve in curves.items() if curve}
 
     def single_values(self, partners: Sequence[int], cells: Cells) -> Iterator[Curve]:
-        """Yield the curve in some cells at each single value of the fine ones among some partners."""
-        for partner in (each for each in partners if is_fine(self._surface, each)):
+        """Yield the curve within `cells` at each single value of each fine partner."""
+        for partner in (axis for axis in partners if is_fine(self._surface, axis)):
             codes = self._surface.codes[:, partner]
             for code in np.unique(codes[cells]):
                 if curve := self._surface.curve(self._axis, cells & (codes == code)):
                     yield curve
 
     def within(self, partners: Sequence[int], cells: Cells) -> list[Curve]:
-        """Return the `curves` that have some of these cells."""
+        """Return the `curves` that contain any of the given cells."""
         return [curve for curve in self.curves(partners).values() if (curve.cells & cells).any()]

@@ -25,22 +25,26 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import Shape, shape_of
 from quorumlab.sim_core.analysis.events import Values
 
 POWERS_OF_TEN = 100.0, 1e12
-"""Positive means are judged by their ratios if the largest is between these multiples of the smallest.
+"""Positive means are judged by ratios if the largest divided by the smallest is in this range.
 
-Beyond the second, the small ones are a solver's way of writing 0.
+Above the range, the small means are a solver's approximation of 0.
 """
 APART = 10.0
-"""To be judged by ratios, all runs of some point must also be this many times all runs of another."""
+"""To be judged by ratios, all runs of some point must also be this many times those of another."""
 Cells = NDArray[np.bool_]
 
 
 def spans_powers_of_ten(means: Values, samples: Sequence[Values]) -> bool:
     """Return whether a doubling among the small means matters as much as one among the large.
 
-    `samples` are the runs of each mean. A long tail can spread the means by chance, but not all runs.
+    `samples` holds the runs of each mean. A long tail can separate the means by chance, but cannot
+    separate all of their runs.
     """
-    least, most = POWERS_OF_TEN
-    return are_apart(samples, APART) and means.max() / most < means.min() <= means.max() / least
+    min_ratio, max_ratio = POWERS_OF_TEN
+    return (
+        are_apart(samples, APART)
+        and means.max() / max_ratio < means.min() <= means.max() / min_ratio
+    )
 
 
 def are_apart(samples: Sequence[Values], ratio: float) -> bool:
@@ -76,7 +80,7 @@ class Surface:
 
     @cached_property
     def judged(self) -> Estimates:
-        """What tests and shapes are about: the means, or their logarithms."""
+        """The values that tests and shapes are based on: the means, or their logarithms."""
         return logarithms(self.means) if self.is_by_ratios else self.means
 
     def curve(self, axis: int, cells: Cells) -> Curve | None:
@@ -138,14 +142,14 @@ class Curve:
         return weights
 
     def is_on_a_line(self, places: Sequence[int]) -> bool:
-        """Return whether some line has all these places."""
+        """Return whether any line has all the levels at these indices."""
         return bool(len(self.term.lines_through(places)))
 
     def quoted(self, places: Sequence[int]) -> list[float]:
-        """Return the means at some places, as a reader can compute them from the table.
+        """Return the means at some level indices, as a reader can compute them from the table.
 
-        With holes in the grid, only lines that have all these places count. The result is empty if
-        they do not show the curve's own moves.
+        If the grid has holes, only lines that have all these levels count. The result is empty if
+        those lines do not reproduce the changes of the curve.
         """
         surface = self.surface
         lines = self.term.lines_through(places)
@@ -155,7 +159,7 @@ class Curve:
         return (quoted * surface.scale).tolist() if is_shown else []
 
     def quoted_only_where(self, places: Sequence[int]) -> dict[str, tuple[Any, ...]]:
-        """Return the values of other factors from which `quoted` takes its means, if not from all.
+        """Return the levels of other factors that `quoted` uses, for factors where it omits some.
 
         For example, a control point extends one line of a grid. Only that line has both ends of the
         curve, so the quoted means are that line's.

@@ -4,10 +4,10 @@ A `Stretch` claims that the part of a curve between two levels has a certain sha
 change, from the first level to the last. No sigmoid or other form is fitted, so the claim names only
 levels that were run, and the user can check it in the table of means.
 
-`stretches_of` lists candidates of three sorts, the most telling first: a flat start, a steep part
-and a flat end. Of each sort it keeps the first one that `holds`. That function writes the claim as a
-weighted sum of the means, such as "the change in this stretch, minus half of the whole change". The
-claim holds if that sum is positive by more than a margin for its noise.
+`stretches_of` lists three types of candidates: a flat start, a steep part and a flat end. Within
+each type, the most informative candidate comes first, and the first that `holds` is kept. `holds`
+writes the claim as a weighted sum of the means, such as "the change in this stretch, minus half of
+the whole change". The claim holds if that sum is positive by more than a margin for its noise.
 
 For example, the levels 1 to 6 have the precise means 0, 0, 0, 10, 10 and 10. The curve is flat up to
 3, changes mostly between 3 and 4, and is flat from 4 on. A straight line gets no stretch.
@@ -24,33 +24,34 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import jump_of
 from quorumlab.sim_core.analysis.comparison.sweeps.surface import Curve
 
 FINE = 9
-"""A numeric factor is *fine* from so many values on."""
+"""A numeric factor is *fine* if it has at least this many values."""
 FLAT = 0.08
 """A stretch is flat if it has at most this share of the change."""
 GENTLE = 0.25
-"""A flat stretch must also have at most this share of the mean slope, since any short stretch
-changes little.
+"""A flat stretch must also have at most this share of the mean slope.
+
+Otherwise any short stretch would be flat, because it changes little.
 """
 NOTHING_LEFT = 0.01
-"""Above this share, a stretch that halves or doubles is not flat, however low it lies."""
+"""Above this share of the change, a stretch that halves or doubles is not flat, however low."""
 STRAIGHT = 0.02
-"""A curve is straight if no mean is further than this share of the change from the line between its ends."""
+"""A curve is straight if all means are within this share of the change from the end-to-end line."""
 HALF = 0.47
 """The share that counts as half. It is a little less, so that a change of exactly one half is named."""
 NEARLY_HALF = 0.42
 """The share that counts as about half."""
-# Beside a turn: the least share of the range, and the fewest values of the factor.
+# For a jump beside a turn: the minimum share of the range, and the minimum number of levels.
 JUMP = 0.7
 FEWEST_FOR_A_JUMP = 6
 
-# The margin for the noise is that of a two-sided interval with the first error rate. The second is
-# for slices that are picked because they change first or last.
+# The margin for the noise is that of a two-sided interval with the error rate `DOUBT`. `STRICT`
+# applies to slices that are selected because they change first or last.
 DOUBT = 0.15
 STRICT = 0.03
 
 
 class Part(StrEnum):
-    """What happens in a stretch of a curve."""
+    """The behaviour of a curve within a stretch."""
 
     FLAT_UP_TO = "flat up to"
     MOSTLY_BETWEEN = "mostly between"
@@ -75,31 +76,37 @@ class Stretch(NamedTuple):
 
 
 def stretches_of(curve: Curve) -> list[Stretch]:
-    """Return the flat ends of a rising or falling curve, and where it changes most, in their order."""
+    """Return the flat ends and the steepest part of a rising or falling curve, in curve order."""
     levels = curve.levels
     last = len(curve.levels) - 1
     if last < 2 or _is_straight(curve):
         return []
-    flat_starts = (Stretch(Part.FLAT_UP_TO, levels[0], x) for x in levels[last - 1 : 0 : -1])
-    flat_ends = (Stretch(Part.FLAT_FROM, x, levels[-1]) for x in levels[1:last])
+    flat_starts = (
+        Stretch(Part.FLAT_UP_TO, levels[0], level) for level in levels[last - 1 : 0 : -1]
+    )
+    flat_ends = (Stretch(Part.FLAT_FROM, level, levels[-1]) for level in levels[1:last])
     jump = jump_of(curve.means, curve.positions)
     steep = [Stretch(Part.MOSTLY_BETWEEN, levels[jump[0]], levels[jump[1]])] if jump else []
     values = curve.means.values
     positions = curve.positions
     for width in range(1, last // 3 + 1):  # a jump with gentler ends
-        k = int(np.abs(values[width:] - values[:-width]).argmax())
-        if positions[k + width] - positions[k] <= np.ptp(positions) / 3 and 0 < k < last - width:
-            steep.append(Stretch(Part.MOSTLY_BETWEEN, levels[k], levels[k + width]))
-    # On a straight line, half of the change is done in the middle. That is no news.
-    for k in range(1, 2 * last // 5 + 1):
+        index = int(np.abs(values[width:] - values[:-width]).argmax())
+        if (
+            positions[index + width] - positions[index] <= np.ptp(positions) / 3
+            and 0 < index < last - width
+        ):
+            steep.append(Stretch(Part.MOSTLY_BETWEEN, levels[index], levels[index + width]))
+    # A straight line reaches half of its change in the middle, which is not worth reporting.
+    for index in range(1, 2 * last // 5 + 1):
         steep += [
-            Stretch(Part.HALF_BY, levels[0], levels[k]),
-            Stretch(Part.HALF_AFTER, levels[last - k], levels[-1]),
+            Stretch(Part.HALF_BY, levels[0], levels[index]),
+            Stretch(Part.HALF_AFTER, levels[last - index], levels[-1]),
         ]
-    found = (
-        next((s for s in own if holds(s, curve)), None) for own in (flat_starts, steep, flat_ends)
+    best_of_each_type = (
+        next((stretch for stretch in candidates if holds(stretch, curve)), None)
+        for candidates in (flat_starts, steep, flat_ends)
     )
-    return [stretch for stretch in found if stretch is not None]
+    return [stretch for stretch in best_of_each_type if stretch is not None]
 
 
 def _is_straight(curve: Curve) -> bool:
@@ -116,8 +123,8 @@ def _is_straight(curve: Curve) -> bool:
 
 def jump_beside_a_turn(curve: Curve) -> Stretch | None:
     """Return the step that has most of the range of a peak or a dip, as at a phase transition."""
-    k = int(np.abs(np.diff(curve.means.values)).argmax())
-    jump = Stretch(Part.JUMP, curve.levels[k], curve.levels[k + 1])
+    start = int(np.abs(np.diff(curve.means.values)).argmax())
+    jump = Stretch(Part.JUMP, curve.levels[start], curve.levels[start + 1])
     return jump if len(curve.levels) >= FEWEST_FOR_A_JUMP and holds(jump, curve) else None
 
 
@@ -128,7 +135,7 @@ def half_way(curve: Curve, part: Part) -> Stretch | None:
         candidates = [Stretch(part, levels[0], level) for level in levels[1:-1]]
     else:
         candidates = [Stretch(part, level, levels[-1]) for level in levels[-2:0:-1]]
-    return next((each for each in candidates if holds(each, curve, doubt=STRICT)), None)
+    return next((stretch for stretch in candidates if holds(stretch, curve, doubt=STRICT)), None)
 
 
 def crossing(curve: Curve) -> Stretch:
@@ -150,22 +157,30 @@ def holds(stretch: Stretch, curve: Curve, *, doubt: float = DOUBT) -> bool:
     start = curve.levels.index(stretch.start)
     end = curve.levels.index(stretch.end)
     values = curve.means.values
-    at = np.eye(len(curve.levels))
+    one_hot = np.eye(len(curve.levels))
     sign = np.sign(values[-1] - values[0])
-    whole = sign * (at[-1] - at[0])
+    whole_change = sign * (one_hot[-1] - one_hot[0])
     if stretch.part == Part.JUMP:
         sign = np.sign(values[end] - values[start])
-        room = sign * (at[end] - at[start]) - JUMP * (at[values.argmax()] - at[values.argmin()])
+        weights = sign * (one_hot[end] - one_hot[start]) - JUMP * (
+            one_hot[values.argmax()] - one_hot[values.argmin()]
+        )
     elif stretch.part in FLAT_PARTS:
-        own = values[start : end + 1]
-        has_ratio = own.min() > 0 and own.max() > 2 * own.min()
-        is_left = curve.surface.is_by_ratios or np.ptp(own) > NOTHING_LEFT * (values @ whole)
-        is_gentle = np.ptp(own) <= GENTLE * (values @ whole) * (end - start) / (len(values) - 1)
+        stretch_values = values[start : end + 1]
+        has_ratio = stretch_values.min() > 0 and stretch_values.max() > 2 * stretch_values.min()
+        is_left = curve.surface.is_by_ratios or np.ptp(stretch_values) > NOTHING_LEFT * (
+            values @ whole_change
+        )
+        is_gentle = np.ptp(stretch_values) <= GENTLE * (values @ whole_change) * (end - start) / (
+            len(values) - 1
+        )
         if (has_ratio and is_left) or not is_gentle:
             return False
-        room = FLAT * whole - (at[start + own.argmax()] - at[start + own.argmin()])
+        weights = FLAT * whole_change - (
+            one_hot[start + stretch_values.argmax()] - one_hot[start + stretch_values.argmin()]
+        )
     else:
         share = 0.5 if stretch.part == Part.MOSTLY_BETWEEN else HALF
-        room = sign * (at[end] - at[start]) - share * whole
-    found = curve.means.combined(room[:, None])
-    return bool(sign and found.values[0] > found.margins(doubt)[0])
+        weights = sign * (one_hot[end] - one_hot[start]) - share * whole_change
+    excess = curve.means.combined(weights[:, None])
+    return bool(sign and excess.values[0] > excess.margins(doubt)[0])
