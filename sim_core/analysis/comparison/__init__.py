@@ -1,15 +1,16 @@
-"""Compare points, and say in words what their runs show and what they leave open.
+"""Compare points, and describe in words which differences their runs show or leave open.
 
-Two means always differ. The work is to tell a difference from chance, among many comparisons at
-once, and with runs that have failed, never vary or are far from normal.
+Two means always differ. The task is to distinguish a real difference from chance, among many
+comparisons at once, and with runs that have failed, never vary or are far from normal.
 docs/explanation/statistics.md has the mathematics.
 
 Terms
 -----
 
-- A `Question` holds the user's options, and a `Report` all results (both in `findings`).
-- A `Column` is one metric at all points, with everything that limits what may be said about it.
-- `Evidence` is the values of two points in a column, with their difference and unadjusted p-value.
+- A `Question` holds the user's options, and a `Report` holds all results (both in `findings`).
+- A `Column` is one metric at all points, with everything that limits the claims about it.
+- `Evidence` holds the values of two points in a column, with their difference and unadjusted
+  p-value.
 - A *family* is a group of tests whose p-values are adjusted together.
 - A `Verdict`, such as `better` or `too few replicates`, concludes one `Comparison` of a point with
   the *baseline* in one metric. A *finding* is a verdict or an effect that shows a difference.
@@ -23,13 +24,13 @@ The order of events
 `report.compare` takes the first five steps, and `answer.answer_of` the last one.
 
 1. `question_columns` chooses the metrics, and makes a `Column` of each (`column`).
-2. For each point and metric, `pairing` decides which runs are compared with which of the baseline.
-   `differences` chooses the test, and computes it.
+2. For each point and metric, `pairing` decides which runs are compared with which runs of the
+   baseline. `differences` chooses the test, and computes it.
 3. `differences.holm_with_priority` adjusts the p-values of the family.
 4. `judging` decides each verdict, by the rule in `verdicts`. It adds the `cautions`, and withdraws
    a verdict that missing runs could overturn. With uncertain inputs, `over_draws` decides instead.
-5. `ranking` finds the points that can be the best, and the package `sweeps` the effects of the
-   factors. `tradeoffs` weighs two metrics, and `tornado` serves `design=one_at_a_time`.
+5. `ranking` finds the points that can be the best, and the package `sweeps` finds the effects of
+   the factors. `tradeoffs` weighs two metrics, and `tornado` serves `design=one_at_a_time`.
 6. `answer` chooses which of these results get a sentence, and in which order.
 
 For example, `new` and the baseline `old` have run with the same five seeds, and lower is better for

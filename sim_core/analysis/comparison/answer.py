@@ -9,12 +9,13 @@ kinds of answer:
 - Otherwise the rankings come first, and then the clearest differences from the baseline. Only a
   trade-off with prices, which the user has asked for, goes before the rankings.
 
-What gets no sentence is counted, so that silence never passes for "no difference". For example, with
-eleven findings and a limit of eight, the eight with the smallest p-values get a sentence, and "and 3
-more differences" follows. A last line counts the other comparisons by their verdicts.
+Results without a sentence are counted, so that an omission is never mistaken for "no difference".
+For example, with eleven findings and a limit of eight, the eight with the smallest p-values get a
+sentence, and "and 3 more differences" follows. A last line counts the other comparisons by their
+verdicts.
 
-The results word themselves (`Comparison.wording`, `Ranking.wording`), and `statements.py` joins
-them with their cautions.
+Each result provides its own wording (`Comparison.wording`, `Ranking.wording`), and `statements.py`
+joins the wording with the result's cautions.
 """
 
 from __future__ import annotations
@@ -77,35 +78,45 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
         notes = *(tuple(on_ranges(report)) or (legend,)), *on_last_values(report)
         return Answer(f"{report.baseline}{step}", (*means, *further), notes)
     if report.is_sweep and report.sweep is not None:
-        # No effect of a factor says how it moves the difference between two scenarios.
-        of_scenarios = [each for each in report.tornados if each.subject != each.metric]
+        # The effects of a factor do not show how it changes the difference between two scenarios.
+        of_scenarios = [tornado for tornado in report.tornados if tornado.subject != tornado.metric]
         return answer_of_sweep(report, report.sweep, [*of_tornados(of_scenarios[:limit]), *further])
-    rest = report.beside_rankings.comparisons
-    told = [c for c in rest if _is_told(c)]
-    findings = most_significant(told, limit)
+    comparisons = report.beside_rankings.comparisons
+    reported = [comparison for comparison in comparisons if _is_told(comparison)]
+    findings = most_significant(reported, limit)
     # An uncertain comparison may get a sentence with its chances, but it has found no difference.
-    differences = [c for c in told if c.verdict != Verdict.UNCERTAIN]
-    leading, more = _leading_rankings(report)
+    differences = [comparison for comparison in reported if comparison.verdict != Verdict.UNCERTAIN]
+    leading, ranking_notes = _leading_rankings(report)
     tradeoff = of_tradeoff(report.tradeoff) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     statements = of_tornados(report.tornados[:limit])
     statements += tradeoff if is_priced else []
-    statements += [*map(of_ranking, leading), *more, *([] if is_priced else tradeoff)]
+    statements += [*map(of_ranking, leading), *ranking_notes, *([] if is_priced else tradeoff)]
     statements += _other_metrics(report, differences)
     sweep = report.sweep
     if sweep is not None and len(sweep.layout.factors) > 1:
-        ranked = [r for r in sweep.responses if r.metric in [*report.best][:1] and r.shown]
-        statements += [of_response(sweep, r, sentences.on_response(sweep, r)) for r in ranked]
+        ranked = [
+            response
+            for response in sweep.responses
+            if response.metric in [*report.best][:1] and response.shown
+        ]
+        statements += [
+            of_response(sweep, response, sentences.on_response(sweep, response))
+            for response in ranked
+        ]
     statements += map(_of_comparison, _by_metric(findings, report))
-    is_part = len(rest) < len(report.comparisons)
-    untold = [c for c in told if c not in findings]
-    if untold:
-        statements.append(Statement(f"and {_counted(untold)}{_scope(untold, is_part=is_part)}"))
-    statements += _without_finding(rest, has_rankings=bool(leading), is_part=is_part)
+    is_part = len(comparisons) < len(report.comparisons)
+    omitted = [comparison for comparison in reported if comparison not in findings]
+    if omitted:
+        statements.append(Statement(f"and {_counted(omitted)}{_scope(omitted, is_part=is_part)}"))
+    statements += _without_finding(comparisons, has_rankings=bool(leading), is_part=is_part)
     statements += further
     heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
     return Answer(
-        heading, tuple(said_once(statements)), tuple(_notes(report, rest)), _legend(report, rest)
+        heading,
+        tuple(said_once(statements)),
+        tuple(_notes(report, comparisons)),
+        _legend(report, comparisons),
     )
 
 
@@ -115,62 +126,79 @@ def _is_told(comparison: Comparison) -> bool:
 
 
 def _counted(untold: Sequence[Comparison]) -> str:
-    """Count what had no room, as in "4 more differences and 8 more uncertain comparisons"."""
-    n_uncertain = sum(c.verdict == Verdict.UNCERTAIN for c in untold)
+    """Count the omitted results, as in "4 more differences and 8 more uncertain comparisons"."""
+    n_uncertain = sum(comparison.verdict == Verdict.UNCERTAIN for comparison in untold)
     counts = {"difference": len(untold) - n_uncertain, "uncertain comparison": n_uncertain}
     return " and ".join(
-        f"{n:,} more {noun}{'s' if n > 1 else ''}" for noun, n in counts.items() if n
+        f"{count:,} more {noun}{'s' if count > 1 else ''}"
+        for noun, count in counts.items()
+        if count
     )
 
 
-def _mean(metric: str, found: Interval, unit: str) -> Claim:
-    if found.mean is None:
+def _mean(metric: str, interval: Interval, unit: str) -> Claim:
+    if interval.mean is None:
         return Claim(f"{metric} has no value")
-    if found.n == 1:
-        return Claim(f"{metric} is {in_words(found)} in its only {unit}, which gives no interval")
-    low = found.range_low
-    high = found.range_high
+    if interval.n == 1:
+        return Claim(
+            f"{metric} is {in_words(interval)} in its only {unit}, which gives no interval"
+        )
+    low = interval.range_low
+    high = interval.range_high
     if low is not None and high is not None and low != high:
-        mean, ends = mean_and_range(found.mean, low, high, found.half_width)
+        mean, ends = mean_and_range(interval.mean, low, high, interval.half_width)
         return Claim(f"{metric} is {mean} on average", aside=f"95 % range {ends or mean}")
-    if found.ci_low == found.ci_high:
-        return Claim(f"{metric} is {found.mean:,.6g} in all {found.n:,} {unit}s")
-    return Claim(f"{metric} is {in_words(found)} on average, in {found.n:,} {unit}s")
+    if interval.ci_low == interval.ci_high:
+        return Claim(f"{metric} is {interval.mean:,.6g} in all {interval.n:,} {unit}s")
+    return Claim(f"{metric} is {in_words(interval)} on average, in {interval.n:,} {unit}s")
 
 
 def _of_one_point(report: Report) -> Iterator[Statement]:
-    for metric, found in report.means.items():
+    for metric, interval in report.means.items():
         column = report.outcomes[metric]
         unit = "measurement" if metric in report.batched else "run"
         when = "" if report.is_at_last_step else column.when
-        claim = _mean(as_subject(column.words) + when, found, unit)
+        claim = _mean(as_subject(column.words) + when, interval, unit)
         yield stated(claim, column.reading_cautions(report.baseline))
 
 
 def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
     """Return the few rankings that get a sentence, and lines that name the other metrics."""
     if report.uncertainty is not None and report.n_points < MIN_POINTS:
-        return [], []  # the comparison of the two says the same
+        return [], []  # the comparison of the two points already says this
     if len(report.rankings) <= MAX_RANKINGS:
         return list(report.rankings), []
     first, *rest = report.rankings
-    telling = [first, *(r for r in rest if len(r.best) < len(r.standings))]
+    informative = [
+        first,
+        *(ranking for ranking in rest if len(ranking.best) < len(ranking.standings)),
+    ]
     groups = {
-        "some points are also ruled out by": telling[MAX_RANKINGS:],
-        "no point is ruled out by": [r for r in rest if len(r.best) == len(r.standings)],
+        "some points are also ruled out by": informative[MAX_RANKINGS:],
+        "no point is ruled out by": [
+            ranking for ranking in rest if len(ranking.best) == len(ranking.standings)
+        ],
     }
-    lines = [f"{text} {some([r.metric for r in own])}" for text, own in groups.items() if own]
-    return telling[:MAX_RANKINGS], list(map(Statement, lines))
+    lines = [
+        f"{text} {some([ranking.metric for ranking in rankings])}"
+        for text, rankings in groups.items()
+        if rankings
+    ]
+    return informative[:MAX_RANKINGS], list(map(Statement, lines))
 
 
 def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[Statement]:
-    """Name the other metrics in which the points differ, so that a reader does not stop at the first."""
+    """Name the other metrics in which the points differ, so that readers look beyond the first."""
     if _leading_rankings(report)[0]:
         ranked = report.best
-        names = [c.metric for c in report.comparisons if c.is_finding and c.metric not in ranked]
+        names = [
+            comparison.metric
+            for comparison in report.comparisons
+            if comparison.is_finding and comparison.metric not in ranked
+        ]
         text = "the points also differ in {}, so another may suit you better"
     else:
-        names = [c.metric for c in _by_metric(findings, report)]
+        names = [comparison.metric for comparison in _by_metric(findings, report)]
         names = names if set(names[:2]) != set(names) and report.n_points > 2 else []
         text = "the points differ in {}"
     return [Statement(text.format(some(list(dict.fromkeys(names)))))] if names else []
@@ -178,38 +206,51 @@ def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[State
 
 def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Comparison]:
     """Return comparisons in the order of their metrics, those with a direction first."""
-    metrics = list(dict.fromkeys(c.metric for c in report.comparisons))
+    metrics = list(dict.fromkeys(comparison.metric for comparison in report.comparisons))
     return sorted(
-        comparisons, key=lambda c: (c.meaning.better == Direction.NEITHER, metrics.index(c.metric))
+        comparisons,
+        key=lambda comparison: (
+            comparison.meaning.better == Direction.NEITHER,
+            metrics.index(comparison.metric),
+        ),
     )
 
 
-def _of_comparison(c: Comparison) -> Statement:
-    cautions = () if c.verdict in EXPLAINED else c.cautions
-    lead = c.lead if _is_told(c) and c.verdict not in EXPLAINED else ""
-    return stated(c.wording, cautions, lead, c.verdict if c.is_finding else None)
+def _of_comparison(comparison: Comparison) -> Statement:
+    cautions = () if comparison.verdict in EXPLAINED else comparison.cautions
+    lead = comparison.lead if _is_told(comparison) and comparison.verdict not in EXPLAINED else ""
+    return stated(
+        comparison.wording, cautions, lead, comparison.verdict if comparison.is_finding else None
+    )
 
 
 def _without_finding(
     comparisons: Sequence[Comparison], *, has_rankings: bool, is_part: bool
 ) -> list[Statement]:
     """Describe the comparisons that found no difference, or count them if there are many."""
-    rest = [c for c in comparisons if not _is_told(c)]
+    rest = [comparison for comparison in comparisons if not _is_told(comparison)]
     is_all = bool(rest) and len(rest) == len(comparisons)
     lines = _nothing_found(rest) if is_all and not has_rankings else []
-    named = [c for c in rest if c.verdict != Verdict.UNTESTED]
+    named = [comparison for comparison in rest if comparison.verdict != Verdict.UNTESTED]
     if len(rest) > MAX_OTHERS:
-        named = [c for c in named if c.verdict == Verdict.INCOMPLETE][:MAX_OTHERS]
-    named += [c for c in rest if c.verdict == Verdict.UNTESTED][:1]
+        named = [comparison for comparison in named if comparison.verdict == Verdict.INCOMPLETE][
+            :MAX_OTHERS
+        ]
+    named += [comparison for comparison in rest if comparison.verdict == Verdict.UNTESTED][:1]
     lines += map(_of_comparison, named)
-    rest = [c for c in rest if all(c is not other for other in named)]
+    rest = [comparison for comparison in rest if all(comparison is not other for other in named)]
     if not rest:
         return lines
-    counts = Counter(c.verdict for c in rest)
-    counted = ", ".join(f"{counts[v]} {text}" for v, text in COUNTED.items() if counts[v])
-    n = sum(c.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(c.caution) for c in rest)
-    if n:
-        counted += f"; {n} with a caution, which the report gives"
+    counts = Counter(comparison.verdict for comparison in rest)
+    counted = ", ".join(
+        f"{counts[verdict]} {text}" for verdict, text in COUNTED.items() if counts[verdict]
+    )
+    n_with_caution = sum(
+        comparison.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(comparison.caution)
+        for comparison in rest
+    )
+    if n_with_caution:
+        counted += f"; {n_with_caution} with a caution, which the report gives"
     baseline = rest[0].baseline
     scope = _scope(rest, is_part=is_part)
     which = "other" if len(rest) < len(comparisons) else "all"
@@ -221,18 +262,25 @@ def _without_finding(
 
 def _scope(counted: Sequence[Comparison], *, is_part: bool) -> str:
     """Name the metrics of counted comparisons, if the count leaves out the metrics with a ranking."""
-    return f" in {some(list(dict.fromkeys(c.metric for c in counted)))}" if is_part else ""
+    return (
+        f" in {some(list(dict.fromkeys(comparison.metric for comparison in counted)))}"
+        if is_part
+        else ""
+    )
 
 
 def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:
     """Say that no test found a difference, or why there was no test."""
-    if any(c.spread for c in comparisons):
+    if any(comparison.spread for comparison in comparisons):
         return []
-    if any(c.found.p is not None for c in comparisons):
-        metrics = some(list(dict.fromkeys(c.metric for c in comparisons)))
-        is_open = any(c.verdict in (Verdict.INCOMPLETE, Verdict.UNTESTED) for c in comparisons)
+    if any(comparison.found.p is not None for comparison in comparisons):
+        metrics = some(list(dict.fromkeys(comparison.metric for comparison in comparisons)))
+        is_open = any(
+            comparison.verdict in (Verdict.INCOMPLETE, Verdict.UNTESTED)
+            for comparison in comparisons
+        )
         return [] if is_open else [Statement(f"no significant difference in {metrics}")]
-    if all(c.verdict == Verdict.EQUAL for c in comparisons):
+    if all(comparison.verdict == Verdict.EQUAL for comparison in comparisons):
         return []
     reasons = dict.fromkeys(map(_why_untested, comparisons))
     return [Statement(f"nothing could be tested: {'; '.join(reasons)}")]
@@ -264,7 +312,9 @@ def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
 
 
 def _legend(report: Report, shown: Sequence[Comparison]) -> str:
-    if not any(c.found.ci_low is not None and c.spread is None for c in shown):
+    if not any(
+        comparison.found.ci_low is not None and comparison.spread is None for comparison in shown
+    ):
         return ""
     pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
     return (
@@ -274,10 +324,18 @@ def _legend(report: Report, shown: Sequence[Comparison]) -> str:
 
 
 def few_runs(report: Report) -> str:
-    """Return what no verdict can see, while the runs are so few that it matters."""
-    judged = (c for c in report.comparisons if c.found.p is not None or c.is_fact)
-    judged = (c for c in judged if c.metric not in report.batched)
-    sizes = [min(c.found.n, c.found.n_baseline) for c in judged if c.found.test not in EXACT]
+    """Return a note that rare outcomes may be missing, if the runs are few enough to need it."""
+    judged = (
+        comparison
+        for comparison in report.comparisons
+        if comparison.found.p is not None or comparison.is_fact
+    )
+    judged = (comparison for comparison in judged if comparison.metric not in report.batched)
+    sizes = [
+        min(comparison.found.n, comparison.found.n_baseline)
+        for comparison in judged
+        if comparison.found.test not in EXACT
+    ]
     if report.is_exact or not sizes or min(sizes) > FEW_RUNS:
         return ""
     return f"Rare outcomes may not show yet: {unseen_outcome(min(sizes), report.alpha)}."

@@ -1,11 +1,12 @@
 """Reasons to doubt a verdict that its p-value does not show: missing runs, folds and shared work.
 
-Every verdict could be wrong, and a caution on every verdict would soon be ignored. So a claim gets
-a `Caution` only if the runs show something that could overturn it. What is true of all claims, such
-as that five runs can miss a rare outcome, is said once below the answer (`unseen_outcome`).
+Every verdict could be wrong, and a caution on every verdict would soon be ignored. A claim
+therefore gets a `Caution` only if the runs show something that could overturn it. Limits that apply
+to all claims, such as that five runs can miss a rare outcome, are stated once below the answer
+(`unseen_outcome`).
 
 A check gets the claim as `Evidence`. Without a `margin`, the claim is that the difference is not 0.
-With one, the claim is that the difference is smaller than the margin.
+With a `margin`, the claim is that the difference is smaller than the margin.
 
     what was seen                               checked by
     runs without a finite value                 `missing_runs`, `could_be_turned`
@@ -17,7 +18,7 @@ With one, the claim is that the difference is smaller than the margin.
     a value that the model may have reset       `Column.reading_cautions`
 
 `Column` runs most of these checks, and `judging.py` acts on them. `could_be_turned` and `early_ends`
-withdraw a verdict. The others only add their words to it.
+withdraw a verdict. The other checks only add a caution to it.
 
 For example, a point gives about 12 and its baseline about 10, but one of its ten runs has failed.
 `could_be_turned` gives that run the lowest and then the highest value seen, say 9 and 13. The point
@@ -53,7 +54,7 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.model_registry import point_names
 
 MANY_MISSING = 0.2
-"""With this share of runs missing, no finding stands, whatever the other runs show."""
+"""If this share of runs is missing, every finding is withdrawn, regardless of the other runs."""
 FEW_TIMED_APART = 0.1
 """Up to this share of runs may come from other commands without a caution, as after a retry."""
 TIMED_APART = Caution(
@@ -70,12 +71,12 @@ SEED_WITHOUT_EFFECT = Caution(
 )
 FOLDS_OVERLAP = Caution("folds overlap", ", so this is too certain")
 FEW_RUNS = 20
-"""Up to this many runs per point, the answer says what the runs can have missed."""
+"""Up to this many runs per point, the answer notes that rare outcomes may have been missed."""
 
 
 @dataclass(frozen=True)
 class Evidence:
-    """The values of two points, and what was computed from them."""
+    """The values of two points, and their estimated difference."""
 
     labels: tuple[str, str]
     """The labels of the point and of the baseline."""
@@ -83,7 +84,9 @@ class Evidence:
     found: Difference
     alpha: float
     margin: float | None = None
-    """If set, the claim is that the difference is smaller. Otherwise, that it is not 0."""
+    """If set, the claim is that the difference is below this margin, and otherwise that it is not
+    0.
+    """
 
     @classmethod
     def of(
@@ -94,18 +97,33 @@ class Evidence:
         *,
         is_binary: bool,
     ) -> Evidence:
-        """Return the difference between two of the points."""
-        part = sample(points[labels[0]], points[labels[1]])
-        found = difference_of(
-            part.values, part.baseline, is_paired=part.is_paired, alpha=alpha, is_binary=is_binary
+        """Return the difference between two of the points.
+
+        Args:
+            points: The values of each point's runs, by label.
+            labels: The labels of the point and of the baseline.
+            alpha: The error rate of the confidence interval.
+            is_binary: Whether the metric is 0 or 1, and so gets an exact test.
+        """
+        observations = sample(points[labels[0]], points[labels[1]])
+        difference = difference_of(
+            observations.values,
+            observations.baseline,
+            is_paired=observations.is_paired,
+            alpha=alpha,
+            is_binary=is_binary,
         )
-        return cls(labels, part, found, alpha)
+        return cls(labels, observations, difference, alpha)
 
     @property
     def room(self) -> float:
-        """How far the interval could move before the claim falls."""
-        found = self.found
-        ends = [abs(e) for e in (found.ci_low, found.ci_high, found.difference) if e is not None]
+        """How far the interval could move before the claim no longer holds."""
+        estimate = self.found
+        ends = [
+            abs(end)
+            for end in (estimate.ci_low, estimate.ci_high, estimate.difference)
+            if end is not None
+        ]
         return min(ends) if self.margin is None else self.margin - max(ends)
 
     @property
@@ -119,45 +137,53 @@ def missing_runs(evidence: Evidence) -> Caution | None:
     sides = (evidence.sample.all_values, evidence.sample.all_baseline)
     if all(np.isfinite(side).all() for side in sides):
         return None
-    named = sorted(zip(evidence.labels, sides, strict=True), key=lambda s: np.isfinite(s[1]).mean())
-    (label, side), (other, others) = named
+    most_missing_first = sorted(
+        zip(evidence.labels, sides, strict=True),
+        key=lambda labelled: np.isfinite(labelled[1]).mean(),
+    )
+    (label, side), (other, others) = most_missing_first
     n_others = int((~np.isfinite(others)).sum())
-    what = "finite value" if np.isinf(np.concatenate(sides)).any() else "value"
-    return lacking(label, side, what)._replace(rest=f", and {n_others} of {len(others)} of {other}")
+    noun = "finite value" if np.isinf(np.concatenate(sides)).any() else "value"
+    return lacking(label, side, noun)._replace(rest=f", and {n_others} of {len(others)} of {other}")
 
 
 def lacking(label: str, values: Values, what: str) -> Caution:
     """Say how many runs of a point have no finite value."""
-    n = int((~np.isfinite(values)).sum())
-    verb = "has" if n == 1 else "have"
-    return Caution(f"{n} of {len(values)} runs of {label} {verb} no {what}", points=(label,))
+    n_missing = int((~np.isfinite(values)).sum())
+    verb = "has" if n_missing == 1 else "have"
+    return Caution(
+        f"{n_missing} of {len(values)} runs of {label} {verb} no {what}", points=(label,)
+    )
 
 
 def could_be_turned(evidence: Evidence) -> bool:
     """Return whether the missing runs could overturn the claim.
 
-    They could if they are many, or if the claim falls when they get the most extreme values seen.
+    They could if they are many, or if the claim fails when they get the most extreme values seen.
     Pairs in which neither run has a value favour neither point.
     """
-    part = evidence.sample
+    observations = evidence.sample
     margin = evidence.margin
-    own = part.all_values
-    other = part.all_baseline
-    if part.is_paired:
-        is_alike = (np.isnan(own) & np.isnan(other)) | (np.isinf(own) & (own == other))
-        own = own[~is_alike]
-        other = other[~is_alike]
-    both = np.concatenate([own, other])
+    values = observations.all_values
+    baseline = observations.all_baseline
+    if observations.is_paired:
+        is_alike = (np.isnan(values) & np.isnan(baseline)) | (
+            np.isinf(values) & (values == baseline)
+        )
+        values = values[~is_alike]
+        baseline = baseline[~is_alike]
+    both = np.concatenate([values, baseline])
     if np.isfinite(both).all():
         return False
-    unknown = max(np.isnan(own).mean(), np.isnan(other).mean())
-    if unknown >= (MANY_MISSING if margin is None else RARE):
+    missing_share = max(np.isnan(values).mean(), np.isnan(baseline).mean())
+    if missing_share >= (MANY_MISSING if margin is None else RARE):
         return True
     seen = both[np.isfinite(both)]
     with np.errstate(invalid="ignore", over="ignore"):  # infinity on both sides decides nothing
         low, high = (
-            np.where(np.isnan(own), a, own).mean() - np.where(np.isnan(other), b, other).mean()
-            for a, b in ((seen.min(), seen.max()), (seen.max(), seen.min()))
+            np.where(np.isnan(values), fill, values).mean()
+            - np.where(np.isnan(baseline), baseline_fill, baseline).mean()
+            for fill, baseline_fill in ((seen.min(), seen.max()), (seen.max(), seen.min()))
         )
     if margin is not None:
         return not -margin <= low <= high <= margin
@@ -165,7 +191,7 @@ def could_be_turned(evidence: Evidence) -> bool:
 
 
 def unseen_outcome(n: int, alpha: float) -> str:
-    """Say how common an outcome can be that no run has shown.
+    """Describe how common an outcome can be although no run has shown it.
 
     >>> unseen_outcome(5, 0.05)
     '5 runs can miss an outcome that has a chance of up to 52 %'
@@ -175,14 +201,14 @@ def unseen_outcome(n: int, alpha: float) -> str:
 
 
 def against_pairs(evidence: Evidence) -> Caution | None:
-    """Return a caution if the means of all runs are in the other order than those of the pairs."""
+    """Return a caution if the means of all runs are in the opposite order to those of the pairs."""
     means = evidence.sample.stored_means
     difference = evidence.found.difference
     if means is None or not difference or (means[0] - means[1]) * difference >= 0:
         return None
-    own, other = apart(means)
+    mean, baseline_mean = apart(means)
     return Caution(
-        "with the runs that have no partner", f", the order is reversed ({own} vs {other})"
+        "with the runs that have no partner", f", the order is reversed ({mean} vs {baseline_mean})"
     )
 
 
@@ -199,17 +225,17 @@ def fold_caution(found: Difference, n_folds: int) -> Caution:
 
 
 def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:
-    """Say why a measure of time or memory, or a cost with one, is not that of the runs alone."""
+    """Explain why a time or memory measure, or a cost based on one, includes more than the run."""
     parts = resources_behind(records, metric)
     if PEAK in parts and any(record.ledger_head for record in records):
         yield Caution(
             "the peak of a worker includes its earlier runs", ", also those of other points"
         )
     if parts - {PEAK}:
-        n = sum(record.further_steps > 0 for record in records)
-        if n and parts & {"cpu_seconds", "wall_seconds"}:
+        n_shared = sum(record.further_steps > 0 for record in records)
+        if n_shared and parts & {"cpu_seconds", "wall_seconds"}:
             yield Caution(
-                f"{n} of {len(records)} runs are shared with a longer experiment",
+                f"{n_shared} of {len(records)} runs are shared with a longer experiment",
                 ", and their time includes its steps. Measure in a new workspace",
             )
         if _change_in_mid_run(records):
@@ -228,10 +254,12 @@ def are_timed_apart(
     """
     common = own.keys() & other.keys() if is_paired else None
     first, second = (Counter(side[key] for key in common or side) for side in (own, other))
-    n = first.total()
-    m = second.total()
-    unmatched = sum(max(0, first[command] * m - second[command] * n) for command in first)
-    return unmatched > FEW_TIMED_APART * n * m
+    n_first = first.total()
+    n_second = second.total()
+    unmatched = sum(
+        max(0, first[command] * n_second - second[command] * n_first) for command in first
+    )
+    return unmatched > FEW_TIMED_APART * n_first * n_second
 
 
 def _change_in_mid_run(records: Sequence[RunRecord]) -> bool:

@@ -13,7 +13,7 @@ class Claim(NamedTuple):
     points: tuple[str, ...] = ()
     """The labels of the points that the claim names, in that order."""
     aside: str = ""
-    """What follows the words in brackets."""
+    """The text that follows the words in brackets."""
 
     @property
     def text(self) -> str:
@@ -27,7 +27,7 @@ class Caution(NamedTuple):
     gist: str
     """The first clause, which is enough to refer to the caution."""
     rest: str = ""
-    """What follows, from the punctuation on."""
+    """The remainder of the caution, starting with its punctuation."""
     points: tuple[str, ...] = ()
     """The labels that the gist names."""
     reasons: tuple[Caution, ...] = ()
@@ -44,10 +44,10 @@ ONLY_IF_EXACT = Caution(
     "all replicates of each point are identical",
     ", so this is exact only if the model has no randomness",
 )
-"""One warning says this for the whole report, so a sentence only notes that it is `NOT_TESTED`."""
+"""One warning covers the whole report, so a sentence only notes that it is `NOT_TESTED`."""
 NOT_TESTED = "not tested: identical replicates"
 
 
 def worded(cautions: Iterable[Caution]) -> str:
-    """Return cautions as one text."""
+    """Return cautions as one string."""
     return "; ".join(caution.text for caution in cautions)

@@ -1,7 +1,7 @@
-"""One metric at all points, with everything that limits what may be said about it.
+"""One metric at all points, with everything that limits the claims about it.
 
 Verdicts, rankings and the effects of factors all ask the same `Column` whether a difference is a
-fact and what speaks against it. That is why they agree. `question_columns.py` makes the columns.
+fact and which cautions apply, so they always agree. `question_columns.py` makes the columns.
 
 The hardest case is a metric without any variance. Suppose that all five runs of one point give 3,
 and all five of another give 4. A t test is undefined, and the meaning depends on the cause:
@@ -14,8 +14,9 @@ In the last case, the model may have ignored its seed. The five runs are then on
 the difference may be pure chance. Two kinds of metric are never facts: measured times or memory,
 and the events (0 or 1) of a random model, which easily agree in all runs.
 
-A column has two kinds of cautions. `cautions_for` gives those about how the values were obtained,
-which hold whatever the result is. `doubts` gives those that could overturn one particular claim.
+A column has two kinds of cautions. `cautions_for` returns cautions about how the values were
+obtained, which apply to any result. `doubts` returns cautions that could overturn one particular
+claim.
 """
 
 from __future__ import annotations
@@ -51,7 +52,7 @@ RUNS_FOR_A_FACT = 3
 
 @dataclass(frozen=True)
 class Column:
-    """The values of a metric, and all that decides what may be said about them."""
+    """The values of a metric, and everything that limits the claims about them."""
 
     metric: str
     meaning: Metric
@@ -65,12 +66,12 @@ class Column:
     are_copies: bool = False
     """Whether all replicates are identical, and the model is not declared to be exact."""
     cautions: Cautions = ()
-    """What speaks against every verdict on this metric."""
+    """The cautions that apply to every verdict on this metric."""
     courses: Courses = field(default_factory=dict)
     outcome: Outcome | None = None
-    """None if the answer is about other numbers, and only tables of data have this metric."""
+    """None if the metric is not part of the answer, and appears only in tables of data."""
     place: int | None = 0
-    """The metric's place among the main outcomes, or None if it is minor. See `holm_with_priority`."""
+    """The index among the main outcomes, or None for a minor one. See `holm_with_priority`."""
     n_folds: int | None = None
     expects_all_seeds: bool = False
     is_measured: bool = False
@@ -78,9 +79,9 @@ class Column:
     batch_sizes: Mapping[str, float] = field(default_factory=dict)
     """Runs per value, for the points whose runs share measurements."""
     timed_by: Mapping[str, Mapping[Key, Hashable]] = field(default_factory=dict)
-    """For a time: the commands behind each run, by point."""
+    """For a time metric: the commands that timed each run, by point."""
     last_collected: Mapping[str, RunValues] = field(default_factory=dict)
-    """What the model itself last collected, if the values were read some steps later."""
+    """The values that the model itself last collected, if `points` were read some steps later."""
 
     @property
     def sign(self) -> int:
@@ -90,7 +91,7 @@ class Column:
     @cached_property
     def values(self) -> dict[str, Values]:
         """The values of each point, with NaN for a run without a value."""
-        return {label: own.array for label, own in self.points.items()}
+        return {label: runs.array for label, runs in self.points.items()}
 
     @cached_property
     def finite(self) -> dict[str, Values]:
@@ -110,18 +111,22 @@ class Column:
 
     @cached_property
     def when(self) -> str:
-        """Words for the step that the values are of. A running total is about all steps."""
-        is_total = all(c.is_total for own in self.courses.values() for c in own.values())
+        """The words that name the step of the values. Empty for a running total over all steps."""
+        is_total = all(
+            course.is_total
+            for point_courses in self.courses.values()
+            for course in point_courses.values()
+        )
         return "" if is_total else " at the last step"
 
     @property
     def words(self) -> str:
-        """What a sentence calls the metric."""
+        """The name of the metric in a sentence."""
         return self.outcome.words if self.outcome and self.outcome.words else self.metric
 
     @property
     def is_derived(self) -> bool:
-        """Whether the column is an expression that was chosen as an outcome, and not a plain metric."""
+        """Whether the column is an expression chosen as an outcome, and not a plain metric."""
         return self.outcome is not None and self.outcome.name != self.outcome.metric
 
     @property
@@ -132,36 +137,50 @@ class Column:
     @cached_property
     def has_unequal_ends(self) -> bool:
         """Whether runs end at different steps, and it is unknown whether all are complete."""
-        return len({c.end for own in self.courses.values() for c in own.values()}) > 1
+        return (
+            len(
+                {
+                    course.end
+                    for point_courses in self.courses.values()
+                    for course in point_courses.values()
+                }
+            )
+            > 1
+        )
 
     def evidence(self, label: str, other: str) -> Evidence:
         """Return the difference between two points."""
         return Evidence.of(self.points, (label, other), self.alpha, is_binary=self.is_binary)
 
     def are_facts(self, *labels: str) -> bool:
-        """Return whether each of these points is constant, and an ignored seed cannot be the cause."""
+        """Return whether each given point is constant, and an ignored seed cannot be the cause."""
         if self.is_binary or self.is_measured or not (self.is_exact or self.has_chance):
             return False
-        least = 1 if self.is_exact else RUNS_FOR_A_FACT
-        found = (self.finite.get(label, np.empty(0)) for label in labels)
-        return all(len(values) >= least and is_constant(values) for values in found)
+        min_runs = 1 if self.is_exact else RUNS_FOR_A_FACT
+        samples = (self.finite.get(label, np.empty(0)) for label in labels)
+        return all(len(values) >= min_runs and is_constant(values) for values in samples)
 
     def is_shifted(self, pairs: Observations) -> bool:
         """Return whether the runs of two points vary, but always differ by the same amount.
 
-        Small counts do so by chance. So the difference must far exceed their spread, or hold for
-        several different values.
+        Small counts can do so by chance. The difference must therefore far exceed the spread of the
+        runs, or hold for several different values.
         """
-        own = pairs.values
-        other = pairs.baseline
-        if self.is_binary or self.is_measured or not pairs.is_paired or len(own) < RUNS_FOR_A_FACT:
+        values = pairs.values
+        baseline = pairs.baseline
+        if (
+            self.is_binary
+            or self.is_measured
+            or not pairs.is_paired
+            or len(values) < RUNS_FOR_A_FACT
+        ):
             return False
-        scale = scale_of(own, other)
-        apart = own / scale - other / scale
-        spread = np.ptp(other / scale)
-        if np.ptp(apart) > ROUNDING or min(abs(apart[0]), spread) <= ROUNDING:
+        scale = scale_of(values, baseline)
+        differences = values / scale - baseline / scale
+        spread = np.ptp(baseline / scale)
+        if np.ptp(differences) > ROUNDING or min(abs(differences[0]), spread) <= ROUNDING:
             return False
-        return bool(abs(apart[0]) > 2 * spread) or len(np.unique(other)) >= RUNS_FOR_A_FACT
+        return bool(abs(differences[0]) > 2 * spread) or len(np.unique(baseline)) >= RUNS_FOR_A_FACT
 
     def is_measured_once(self, label: str) -> bool:
         """Return whether the runs of a point share a single measurement."""
@@ -178,27 +197,35 @@ class Column:
         return ()
 
     def cautions_for(self, *labels: str) -> Cautions:
-        """Return what speaks against any verdict on the first of these points against the others."""
+        """Return the cautions on any comparison of the first given point with the others."""
         return self.cautions + self.timing_cautions(*labels) + self.reading_cautions(*labels[:2])
 
     def reading_cautions(self, *labels: str) -> Cautions:
-        """Return a caution if the model has last collected other values at one or two points.
+        """Return a caution if the model last collected different values at one or two points.
 
-        The reading at the end is right for a stock, and wrong for a counter of each period.
+        The reading at the end is right for a stock, but wrong for a per-period counter.
         """
         if not self.last_collected or not all(label in self.finite for label in labels):
             return ()
-        late = np.array([self.finite[label].mean() for label in labels])
-        own = np.array([np.nanmean(self.last_collected[x].array) for x in labels])
-        matters = (abs(late - own) > READINGS_APART * np.maximum(abs(late), abs(own))).any()
-        # Even a small gap matters if the earlier reading has the points clearly in the other order.
-        if not matters and (late[0] - late[-1]) * (own[0] - own[-1]) < 0:
+        end_means = np.array([self.finite[label].mean() for label in labels])
+        collected_means = np.array(
+            [np.nanmean(self.last_collected[label].array) for label in labels]
+        )
+        matters = (
+            abs(end_means - collected_means)
+            > READINGS_APART * np.maximum(abs(end_means), abs(collected_means))
+        ).any()
+        # Even a small gap matters if the earlier reading clearly reverses the order of the points.
+        if (
+            not matters
+            and (end_means[0] - end_means[-1]) * (collected_means[0] - collected_means[-1]) < 0
+        ):
             pair = labels[0], labels[-1]
             p = Evidence.of(self.last_collected, pair, self.alpha, is_binary=False).found.p
             matters = p is None or p < self.alpha
         if not matters:
             return ()
-        means = " vs ".join(f"{mean:,.4g}" for mean in own)
+        means = " vs ".join(f"{mean:,.4g}" for mean in collected_means)
         return (
             Caution(
                 f"the model last collected {means}",
@@ -212,14 +239,14 @@ class Column:
         return early_ends(self.metric, self.courses, evidence) if self.has_unequal_ends else None
 
     def doubts(self, claim: Evidence) -> Iterator[Caution | None]:
-        """Yield what was seen in the values that could overturn a claim. A check that passes yields None."""
+        """Yield the cautions that could overturn a claim. A check that passes yields None."""
         if self.expects_all_seeds and claim.sample.is_paired:
             for label, other in (claim.labels, claim.labels[::-1]):
                 seeds = self.points[other].keys()
-                n = len(seeds - self.points[label].keys())
-                if n:
+                n_missing = len(seeds - self.points[label].keys())
+                if n_missing:
                     yield Caution(
-                        f"{label} has no run for {n} of the {len(seeds)} seeds of {other}",
+                        f"{label} has no run for {n_missing} of the {len(seeds)} seeds of {other}",
                         points=(label, other),
                     )
         if claim.margin is None:

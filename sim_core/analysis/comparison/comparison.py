@@ -70,12 +70,12 @@ class Comparison:
     verdict: Verdict
     meaning: Metric = field(default=Metric(), repr=False)
     cautions: Cautions = ()
-    """What speaks against the verdict, or why there is none."""
+    """The reasons to doubt the verdict, or the reasons why there is no verdict."""
     sample: Observations | None = field(default=None, repr=False, compare=False)
     when: str = ""
-    """Words for the step that the values are of."""
+    """The words that name the step of the values."""
     words: str = ""
-    """What sentences call an outcome that is an expression."""
+    """The name in sentences of an outcome that is an expression."""
     spread: Spread | None = None
     """With uncertain inputs, how the difference varies over the draws."""
     alpha: float = 0.05
@@ -110,17 +110,19 @@ class Comparison:
 
     def _margin(self, scale: int = 1) -> float | None:
         """Return the longer side of the difference's confidence interval."""
-        found = self.found
-        if found.difference is None or found.ci_low is None or found.ci_high is None:
+        estimate = self.found
+        if estimate.difference is None or estimate.ci_low is None or estimate.ci_high is None:
             return None
-        return scale * max(found.ci_high - found.difference, found.difference - found.ci_low)
+        return scale * max(
+            estimate.ci_high - estimate.difference, estimate.difference - estimate.ci_low
+        )
 
     def _amount(self, scale: int) -> str:
-        found = self.found
-        if found.difference is None:
+        estimate = self.found
+        if estimate.difference is None:
             return "-"
-        ends = (None if end is None else scale * end for end in (found.ci_low, found.ci_high))
-        return with_interval(scale * found.difference, *ends)
+        ends = (None if end is None else scale * end for end in (estimate.ci_low, estimate.ci_high))
+        return with_interval(scale * estimate.difference, *ends)
 
     @property
     def sentence(self) -> str:
@@ -140,29 +142,31 @@ class Comparison:
         points = self.point, self.baseline
         if self.spread is not None and self.verdict in (*FINDINGS, Verdict.UNCERTAIN):
             if self.sample is not None and are_events([*self.sample.values, *self.sample.baseline]):
-                own, other = (
-                    percent(x or 0.0) for x in (self.found.mean, self.found.baseline_mean)
+                share, baseline_share = (
+                    percent(mean or 0.0) for mean in (self.found.mean, self.found.baseline_mean)
                 )
                 low = self.found.ci_low
                 high = self.found.ci_high
                 is_clear = low is not None and high is not None and low * high > 0
                 unclear = f"for {self._subject}{self.when}, {self.point} does not differ clearly"
                 lead = self.lead if is_clear else unclear
-                return Claim(f"{lead}: {own} of draws, vs {other} with {self.baseline}", points)
+                return Claim(
+                    f"{lead}: {share} of draws, vs {baseline_share} with {self.baseline}", points
+                )
             words, aside = self._over_draws(self.spread)
-            found = Claim(f"{self.lead} than {self.baseline} {words}", points, aside)
+            claim = Claim(f"{self.lead} than {self.baseline} {words}", points, aside)
         elif self.is_finding:
             subject = "" if self.meaning.phrase else f" in {self._subject}"
             words, aside = self._finding()
-            found = Claim(
+            claim = Claim(
                 f"{self.point} is {self.verdict}{subject}{self.when}: {words}", points, aside
             )
         else:
             subject = (
                 f"{self.point} against {self.baseline}: {as_subject(self._subject)}{self.when}"
             )
-            found = Claim(f"{subject} {self._predicate()}", points)
-        return found
+            claim = Claim(f"{subject} {self._predicate()}", points)
+        return claim
 
     @property
     def _subject(self) -> str:
@@ -191,39 +195,41 @@ class Comparison:
         mean = scale * abs(difference)
         size = with_margin(mean, self._margin(scale)) or plain(mean)
         size += f" {self.meaning.unit}".rstrip() or unit
-        how, other = ("higher", "lower") if difference > 0 else ("lower", "higher")
+        direction, opposite = ("higher", "lower") if difference > 0 else ("lower", "higher")
         sign = scale if difference > 0 else -scale
-        least, most = sorted(sign * end + 0.0 for end in spread[:2])
-        subject = f"in {chance}: {size} {how}"
-        if math.isclose(least, most) and math.isclose(most, sign * difference):
+        low, high = sorted(sign * end + 0.0 for end in spread[:2])
+        subject = f"in {chance}: {size} {direction}"
+        if math.isclose(low, high) and math.isclose(high, sign * difference):
             return subject, ""
-        texts = [plain(abs(least)), plain(abs(most))]
-        texts = apart([abs(least), abs(most)]) if texts[0] == texts[1] else texts
+        texts = [plain(abs(low)), plain(abs(high))]
+        texts = apart([abs(low), abs(high)]) if texts[0] == texts[1] else texts
         ends = f"{texts[0]} to {texts[1]}"
-        if least < 0:
-            upper_side = how if most >= 0 else other
-            ends = f"from {texts[0]} {other} to {texts[1]} {upper_side}"
+        if low < 0:
+            upper_side = direction if high >= 0 else opposite
+            ends = f"from {texts[0]} {opposite} to {texts[1]} {upper_side}"
         return f"{subject} on average", f"{percent(1 - self.alpha)} range {ends}"
 
     def _finding(self) -> tuple[str, str]:
         phrase = self.meaning.phrase or "{}"
         is_share = self.meaning.is_share and phrase.startswith("{} of")
-        mean, other = (
+        mean, baseline_mean = (
             percent(value) if is_share and value is not None else plain(value)
             for value in (self.found.mean, self.found.baseline_mean)
         )
-        if mean == other and not is_share:
-            mean, other = apart([self.found.mean or 0.0, self.found.baseline_mean or 0.0])
+        if mean == baseline_mean and not is_share:
+            mean, baseline_mean = apart([self.found.mean or 0.0, self.found.baseline_mean or 0.0])
         if self.meaning.unit and self.meaning.unit not in self.meaning.phrase.split():
-            mean, other = (f"{text} {self.meaning.unit}" for text in (mean, other))
-        joint = " vs" if phrase.endswith("{}") else ", vs"
+            mean, baseline_mean = (f"{text} {self.meaning.unit}" for text in (mean, baseline_mean))
+        separator = " vs" if phrase.endswith("{}") else ", vs"
         scale, unit = (100, " percentage points") if is_share else (1, "")
         amount = self._amount(scale) + unit
         if self.found.test == SignificanceTest.SIGN:
             amount += f" in all {self.found.n} pairs"
         if self.is_small and self.smallest_effect is not None:
             amount += f", a small effect of less than {plain(scale * self.smallest_effect)}"
-        means = f"{phrase.format(mean)}{joint} {other} with {self.baseline}{self._pairs}"
+        means = (
+            f"{phrase.format(mean)}{separator} {baseline_mean} with {self.baseline}{self._pairs}"
+        )
         if self.is_fact:
             difference = scale * (self.found.difference or 0.0)
             more = "more" if difference > 0 else "less"
@@ -239,9 +245,9 @@ class Comparison:
         return f", in their {self.found.n:,} {pairs}"
 
     def _predicate(self) -> str:
-        found = self.found
+        estimate = self.found
         p = probability(self.p_adjusted)
-        units = f"{found.n} pairs" if found.is_paired else "values"
+        units = f"{estimate.n} pairs" if estimate.is_paired else "values"
         if self.verdict == Verdict.UNDEFINED:
             return f"cannot be compared: {self.caution or 'one of them has no finished run'}"
         if self.spread is not None:
@@ -258,20 +264,20 @@ class Comparison:
             others = "" if has_all else f". The other runs give {self.amount}, {p}"
             return f"is inconclusive, because {self.caution}{others}"
         if self.cautions == (ONLY_IF_EXACT,):
-            means = " vs ".join(apart([found.mean or 0.0, found.baseline_mean or 0.0]))
+            means = " vs ".join(apart([estimate.mean or 0.0, estimate.baseline_mean or 0.0]))
             means = f"{means} {self.meaning.unit}".rstrip()
             return f"differs by {self.amount}, {means} ({NOT_TESTED})"
         if self.verdict == Verdict.UNTESTED:
             return f"differs by {self.amount}, but cannot be tested: {self.caution}"
         if self.verdict == Verdict.TOO_FEW and self._is_one_outcome:
-            risk = percent(max(found.ci_high or 0.0, -(found.ci_low or 0.0)))
-            other = "a 0" if found.mean else "an event"
+            risk = percent(max(estimate.ci_high or 0.0, -(estimate.ci_low or 0.0)))
+            other = "a 0" if estimate.mean else "an event"
             return (
-                f"is inconclusive: it is {plain(found.mean)} in all {units}, which only rules out "
+                f"is inconclusive: it is {plain(estimate.mean)} in all {units}, which only rules out "
                 f"a chance above {risk} of {other}"
             )
-        if self.verdict == Verdict.EQUAL and found.p is None and not self._pairs:
-            return f"is {plain(found.mean)} in every run of both"
+        if self.verdict == Verdict.EQUAL and estimate.p is None and not self._pairs:
+            return f"is {plain(estimate.mean)} in every run of both"
         if self.verdict == Verdict.EQUAL:
             return f"is equal in all {units}"
         if self.verdict == Verdict.NO_DIFFERENCE:
@@ -279,30 +285,36 @@ class Comparison:
                 f"shows no relevant difference (smaller than {plain(self.smallest_effect)}): "
                 f"{self.amount}, {p}"
             )
-        if (found.ci_low or 0.0) * (found.ci_high or 0.0) > 0 and found.p != self.p_adjusted:
+        if (estimate.ci_low or 0.0) * (
+            estimate.ci_high or 0.0
+        ) > 0 and estimate.p != self.p_adjusted:
             p += " after allowing for the other tests"
         return f"is inconclusive{self._pairs}: {self.amount}, {p}; {self.advice}"
 
     @property
     def _is_one_outcome(self) -> bool:
-        found = self.found
-        return found.test in EXACT and found.mean in (0, 1) and found.mean == found.baseline_mean
+        estimate = self.found
+        return (
+            estimate.test in EXACT
+            and estimate.mean in (0, 1)
+            and estimate.mean == estimate.baseline_mean
+        )
 
     @property
     def advice(self) -> str:
         """Advice on how to resolve an inconclusive comparison."""
-        found = self.found
-        if found.p is None:
+        estimate = self.found
+        if estimate.p is None:
             return "each point needs at least two replicates"
-        n = self.replicates_to_settle
-        if n is not None:
-            return f"about {round_up(n):,} replicates would settle a difference of this size"
+        n_replicates = self.replicates_to_settle
+        if n_replicates is not None:
+            return f"about {round_up(n_replicates):,} replicates would settle a difference of this size"
         if self.smallest_effect is None:
             return f"the baseline is 0, so pass --smallest-effect {self.metric}=SIZE"
         if self.replicates_needed is None:
             return f"more than {MAX_REPLICATES:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
         needed = round_up(self.replicates_needed)
-        if found.sd == 0 and found.difference:
+        if estimate.sd == 0 and estimate.difference:
             return f"about {needed:,} replicates are needed if all of them agree"
         return f"about {needed:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
 

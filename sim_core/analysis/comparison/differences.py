@@ -1,6 +1,6 @@
 """The tests of a difference in one metric, their adjustment as a family, and their power.
 
-The functions here see only arrays. `pairing.py` has chosen the values, and `judging.py` turns the
+The functions here see only arrays. `pairing.py` chooses the values, and `judging.py` turns the
 result into a verdict. `difference_of` takes the first case that fits:
 
     a point has fewer than two values       no test
@@ -91,8 +91,15 @@ def difference_of(
 ) -> Difference:
     """Return the difference of two samples, with an interval of the level `alpha`.
 
-    Uses a paired t test, or Welch's t test for independent samples. A metric that is 0 or 1 gets
-    an exact test. `is_binary` says so; by default, the two samples decide.
+    Uses a paired t test, or Welch's t test for independent samples. A metric that is 0 or 1 gets an
+    exact test.
+
+    Args:
+        values: The values of the point.
+        baseline: The values of the baseline.
+        is_paired: Whether values at the same index form a pair.
+        alpha: The error rate of the interval.
+        is_binary: Whether the metric is 0 or 1. By default, this is inferred from the samples.
 
     >>> found = difference_of(np.array([3.0, 4.0, 6.0]), np.array([1.0, 3.0, 3.0]), is_paired=True)
     >>> found.difference, round(found.ci_low, 3), round(found.p, 4)
@@ -104,22 +111,30 @@ def difference_of(
     scale = 1.0 if is_binary else scale_of(values, baseline)
     values = values / scale
     baseline = baseline / scale
-    found = _estimates(values, baseline, is_paired=is_paired)
-    if found.sd is not None and is_binary:
-        found = _exact(found, values, baseline, alpha)
-    elif found.sd is not None and found.sd <= ROUNDING:
-        found = _constant(found, are_copies=not is_paired or is_constant(baseline))
-    elif found.sd is not None:
-        found = _tested(found, values, baseline, alpha)
-    sizes = ("mean", "baseline_mean", "difference", "sd", "ci_low", "ci_high")
-    given = {name: getattr(found, name) for name in sizes}
-    return replace(found, **{name: v * scale for name, v in given.items() if v is not None})
+    estimate = _estimates(values, baseline, is_paired=is_paired)
+    if estimate.sd is not None and is_binary:
+        estimate = _exact(estimate, values, baseline, alpha)
+    elif estimate.sd is not None and estimate.sd <= ROUNDING:
+        estimate = _constant(estimate, are_copies=not is_paired or is_constant(baseline))
+    elif estimate.sd is not None:
+        estimate = _tested(estimate, values, baseline, alpha)
+    scaled_fields = ("mean", "baseline_mean", "difference", "sd", "ci_low", "ci_high")
+    given = {name: getattr(estimate, name) for name in scaled_fields}
+    return replace(
+        estimate, **{name: value * scale for name, value in given.items() if value is not None}
+    )
 
 
 def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: bool) -> float:
     """Return the one-sided p-value for a higher mean of `values`; 1 if nothing can be tested.
 
     These are the tests of `difference_of`, fast enough for every pair of points.
+
+    Args:
+        values: The values of the point that may lead.
+        others: The values of the other point.
+        is_paired: Whether values at the same index form a pair.
+        is_binary: Whether the metric is 0 or 1, and so gets an exact test.
 
     >>> a, b = np.array([3.0, 4.0, 6.0]), np.array([1.0, 3.0, 3.0])
     >>> round(p_of_lead(a, b, is_paired=True, is_binary=False), 4)
@@ -144,23 +159,28 @@ def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: boo
     variance = sum(variances)
     if variance <= ROUNDING**2:
         return 0.5 ** len(values) if lead > ROUNDING and not is_constant(others) else 1.0
-    freedom = variance**2 / sum(v**2 / (len(p) - 1) for v, p in zip(variances, parts, strict=True))
+    freedom = variance**2 / sum(
+        part_variance**2 / (len(part) - 1)
+        for part_variance, part in zip(variances, parts, strict=True)
+    )
     return float(special.stdtr(freedom, -lead / math.sqrt(variance)))
 
 
 def _estimates(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
-    found = _means(values, baseline, is_paired=is_paired)
-    n = len(values)
-    m = len(baseline)
-    if min(n, m) < 2:
-        return found
+    estimate = _means(values, baseline, is_paired=is_paired)
+    n_values = len(values)
+    n_baseline = len(baseline)
+    if min(n_values, n_baseline) < 2:
+        return estimate
     if is_paired:
         saved = variance_saved(values, baseline)
-        found = replace(found, sd=float((values - baseline).std(ddof=1)), variance_saved=saved)
+        estimate = replace(
+            estimate, sd=float((values - baseline).std(ddof=1)), variance_saved=saved
+        )
     else:
-        squares = (n - 1) * values.var(ddof=1) + (m - 1) * baseline.var(ddof=1)
-        found = replace(found, sd=math.sqrt(squares / (n + m - 2)))
-    return found
+        squares = (n_values - 1) * values.var(ddof=1) + (n_baseline - 1) * baseline.var(ddof=1)
+        estimate = replace(estimate, sd=math.sqrt(squares / (n_values + n_baseline - 2)))
+    return estimate
 
 
 def holm(p_values: Sequence[float | None]) -> list[float | None]:
@@ -183,7 +203,7 @@ class Family(NamedTuple):
     n_main: int
     """The tests of the main outcomes, which are adjusted among themselves."""
     n_all: int
-    """All tests, which is the number for a minor outcome."""
+    """The number of all tests, which a minor outcome is adjusted for."""
 
     @classmethod
     def of(cls, p_values: Sequence[float | None], places: Sequence[int | None]) -> Family:
@@ -197,10 +217,10 @@ def holm_with_priority(
 ) -> list[float | None]:
     """Adjust the tests of the main outcomes among themselves, and the others among all.
 
-    `places` gives each test the place of its outcome, from 0, or None for a minor one. Some models
-    report dozens of metrics, with the important ones first. So beyond the first six, an outcome gets
-    a smaller part of the error rate the later it comes (Holm 1979, with weights). The family-wise
-    error rate stays the same, because the order does not depend on the effects.
+    `places` holds the index of each test's outcome, from 0, or None for a minor outcome. Some
+    models report dozens of metrics, with the important ones first. Beyond the first six, later
+    outcomes therefore get smaller parts of the error rate (Holm 1979, with weights). The
+    family-wise error rate stays the same, because the order does not depend on the effects.
 
     >>> holm_with_priority([0.01, 0.02, 0.001], [0, 1, None])
     [0.02, 0.02, 0.003]
@@ -214,12 +234,12 @@ def holm_with_priority(
         if p is not None and place is not None
         for weight in [min(1.0, EQUAL_OUTCOMES / (place + 1))]
     ]
-    left = sum(weight for _, weight, _ in main)
-    least = 0.0
+    remaining_weight = sum(weight for _, weight, _ in main)
+    running_max = 0.0
     for ratio, weight, index in sorted(main):
-        least = max(least, ratio * max(left, weight))
-        adjusted[index] = min(1.0, least)
-        left = left - weight
+        running_max = max(running_max, ratio * max(remaining_weight, weight))
+        adjusted[index] = min(1.0, running_max)
+        remaining_weight = remaining_weight - weight
     return adjusted
 
 
@@ -229,57 +249,66 @@ def variance_saved(values: Values, baseline: Values) -> float | None:
     >>> variance_saved(np.array([1.0, 2.0, 3.0]), np.array([2.0, 3.0, 4.0]))
     1.0
     """
-    apart = float(values.var(ddof=1) + baseline.var(ddof=1))
+    unpaired_variance = float(values.var(ddof=1) + baseline.var(ddof=1))
     rounding = ROUNDING * max(np.abs(values).max(), np.abs(baseline).max())
-    return None if apart <= rounding**2 else 1 - float((values - baseline).var(ddof=1)) / apart
+    return (
+        None
+        if unpaired_variance <= rounding**2
+        else 1 - float((values - baseline).var(ddof=1)) / unpaired_variance
+    )
 
 
 def _means(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
     mean = float(values.mean()) if len(values) else None
-    other = float(baseline.mean()) if len(baseline) else None
-    difference = None if mean is None or other is None else mean - other
+    baseline_mean = float(baseline.mean()) if len(baseline) else None
+    difference = None if mean is None or baseline_mean is None else mean - baseline_mean
     if is_paired and difference is not None:
         difference = float((values - baseline).mean())
     n = len(values)
     n_baseline = len(baseline)
-    return Difference(SignificanceTest.NONE, is_paired, n, n_baseline, mean, other, difference)
+    return Difference(
+        SignificanceTest.NONE, is_paired, n, n_baseline, mean, baseline_mean, difference
+    )
 
 
-def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
+def _tested(estimate: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
     """Add the result of a t test and the effect size to a difference.
 
-    A factor makes Cohen's d unbiased (Hedges 1981). It is undefined for one degree of freedom.
+    A correction factor makes Cohen's d unbiased (Hedges 1981). The factor is undefined for one
+    degree of freedom.
     """
     from scipy.special import stdtr, stdtrit  # SciPy's t tests take twenty times as long
 
     effect = None
-    method = SignificanceTest.PAIRED_T if found.is_paired else SignificanceTest.WELCH
-    mean, error, freedom = (_paired if found.is_paired else _welch)(values, baseline)
+    method = SignificanceTest.PAIRED_T if estimate.is_paired else SignificanceTest.WELCH
+    mean, error, freedom = (_paired if estimate.is_paired else _welch)(values, baseline)
     tail = (1 - (1 - alpha)) / 2
     low, high = stdtrit(freedom, [tail, 1 - tail]) * error + mean
     p = 2 * float(stdtr(freedom, -abs(mean / error)))
-    degrees = found.n - 1 if found.is_paired else found.n + found.n_baseline - 2
-    if degrees > 1 and found.difference is not None and found.sd:
+    degrees = estimate.n - 1 if estimate.is_paired else estimate.n + estimate.n_baseline - 2
+    if degrees > 1 and estimate.difference is not None and estimate.sd:
         half = degrees / 2
         factor = math.exp(math.lgamma(half) - math.lgamma(half - 0.5)) / math.sqrt(half)
-        effect = factor * found.difference / found.sd
+        effect = factor * estimate.difference / estimate.sd
     low = float(low)
     high = float(high)
-    return replace(found, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
+    return replace(estimate, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
 
 
 def _paired(values: Values, baseline: Values) -> tuple[float, float, float]:
     """Return the mean difference, its standard error, and the degrees of freedom."""
-    apart = values - baseline
-    return apart.mean(), math.sqrt(_variance_of_mean(apart)), len(apart) - 1
+    differences = values - baseline
+    return differences.mean(), math.sqrt(_variance_of_mean(differences)), len(differences) - 1
 
 
 def _welch(values: Values, baseline: Values) -> tuple[float, float, float]:
-    """Return what `_paired` does, for independent samples whose variances may differ."""
-    one = _variance_of_mean(values)
-    other = _variance_of_mean(baseline)
-    freedom = (one + other) ** 2 / (one**2 / (len(values) - 1) + other**2 / (len(baseline) - 1))
-    return values.mean() - baseline.mean(), math.sqrt(one + other), freedom
+    """Return the same figures as `_paired`, for independent samples whose variances may differ."""
+    variance = _variance_of_mean(values)
+    baseline_variance = _variance_of_mean(baseline)
+    freedom = (variance + baseline_variance) ** 2 / (
+        variance**2 / (len(values) - 1) + baseline_variance**2 / (len(baseline) - 1)
+    )
+    return values.mean() - baseline.mean(), math.sqrt(variance + baseline_variance), freedom
 
 
 def _variance_of_mean(values: Values) -> float:
@@ -287,57 +316,61 @@ def _variance_of_mean(values: Values) -> float:
     return float(((values - values.mean()) ** 2).mean() * (n / (n - 1)) / n)
 
 
-def _exact(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
+def _exact(estimate: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
     """Test a difference of two shares: those of the events, or of the pairs that each point wins.
 
     The interval combines the exact intervals of the two shares (Zou and Donner 2008).
     """
     from scipy.special import bdtr  # the import of scipy.stats would delay the answer by a second
 
-    n = found.n
-    m = found.n_baseline
-    if found.is_paired:
+    n_values = estimate.n
+    n_baseline = estimate.n_baseline
+    if estimate.is_paired:
         method = SignificanceTest.MCNEMAR
-        k = int((values > baseline).sum())
-        j = int((values < baseline).sum())
-        p = min(1.0, 2 * float(bdtr(min(k, j), k + j, 0.5))) if k + j else 1.0
+        count = int((values > baseline).sum())
+        baseline_count = int((values < baseline).sum())
+        p = (
+            min(1.0, 2 * float(bdtr(min(count, baseline_count), count + baseline_count, 0.5)))
+            if count + baseline_count
+            else 1.0
+        )
     else:
         from scipy import stats
 
         method = SignificanceTest.FISHER
-        k = int(values.sum())
-        j = int(baseline.sum())
+        count = int(values.sum())
+        baseline_count = int(baseline.sum())
         p = float(stats.fisher_exact(_counts(values, baseline)).pvalue)
-    (low, high) = share_interval(k, n, alpha)
-    (other_low, other_high) = share_interval(j, m, alpha)
+    (low, high) = share_interval(count, n_values, alpha)
+    (other_low, other_high) = share_interval(baseline_count, n_baseline, alpha)
 
     def distance(end: float, other_end: float) -> float:
-        a = abs(end - k / n)
-        b = abs(other_end - j / m)
+        gap = abs(end - count / n_values)
+        other_gap = abs(other_end - baseline_count / n_baseline)
         # A pair that one side wins is lost to the other, so paired shares are opposed.
         odds = end * other_end / max((1 - end) * (1 - other_end), ROUNDING)
-        correlation = -math.sqrt(min(odds, 1)) if found.is_paired else 0.0
-        return math.sqrt(a**2 + b**2 - 2 * correlation * a * b)
+        correlation = -math.sqrt(min(odds, 1)) if estimate.is_paired else 0.0
+        return math.sqrt(gap**2 + other_gap**2 - 2 * correlation * gap * other_gap)
 
     below = distance(low, other_high)
     above = distance(high, other_low)
-    centre = k / n - j / m
-    return replace(found, test=method, p=p, ci_low=centre - below, ci_high=centre + above)
+    centre = count / n_values - baseline_count / n_baseline
+    return replace(estimate, test=method, p=p, ci_low=centre - below, ci_high=centre + above)
 
 
 def _counts(*samples: Values) -> NDArray[np.int64]:
     return np.array([[values.sum(), len(values) - values.sum()] for values in samples], np.int64)
 
 
-def _constant(found: Difference, *, are_copies: bool) -> Difference:
+def _constant(estimate: Difference, *, are_copies: bool) -> Difference:
     """Test a difference that has no variance. Copies of one run are no evidence."""
-    found = replace(found, sd=0.0)
-    if abs(found.difference or 0.0) <= ROUNDING:
-        equal = replace(found, test=SignificanceTest.EQUAL, difference=0.0)
+    estimate = replace(estimate, sd=0.0)
+    if abs(estimate.difference or 0.0) <= ROUNDING:
+        equal = replace(estimate, test=SignificanceTest.EQUAL, difference=0.0)
         return equal if are_copies else replace(equal, p=1.0, ci_low=0.0, ci_high=0.0)
     if are_copies:
-        return replace(found, test=SignificanceTest.COPIES)
-    return replace(found, test=SignificanceTest.SIGN, p=2 * 0.5**found.n)
+        return replace(estimate, test=SignificanceTest.COPIES)
+    return replace(estimate, test=SignificanceTest.SIGN, p=2 * 0.5**estimate.n)
 
 
 EQUAL_OUTCOMES = 6
@@ -351,11 +384,15 @@ MAX_NONCENTRALITY = 37.0
 def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool) -> int | None:
     """Return the number of replicates that a t test needs to detect `effect` with 80 % power.
 
-    Pass the smallest relevant effect, not the observed one: observed power adds nothing to the
-    p-value (Hoenig and Heisey 2001).
+    The result counts pairs, or the replicates of each of the two points. It is None if more than a
+    million are needed.
 
-    `sd` is the standard deviation of paired differences, or within each of two samples. It returns
-    pairs, or replicates of each of the two points; None if they are more than a million.
+    Args:
+        effect: The smallest relevant effect. Do not pass the observed effect, because observed
+            power adds nothing to the p-value (Hoenig and Heisey 2001).
+        sd: The standard deviation of the paired differences, or within each of the two samples.
+        alpha: The significance level of the two-sided test.
+        is_paired: Whether the test is paired.
 
     >>> replicates_needed(0.5, 1.0, alpha=0.05, is_paired=True)
     34
@@ -373,5 +410,5 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
         return bool(nctdtr(freedom, -shift, stdtrit(freedom, alpha / 2)) >= POWER)
 
     numbers = range(2, MAX_REPLICATES + 1)
-    found = bisect_left(numbers, True, key=is_enough)
-    return numbers[found] if found < len(numbers) else None
+    index = bisect_left(numbers, True, key=is_enough)
+    return numbers[index] if index < len(numbers) else None

@@ -1,11 +1,11 @@
-"""Notice when a difference in last values only comes from runs that end before the others.
+"""Detect when a difference in last values only comes from runs that end before the others.
 
 In another program's table, a short run may be complete, or it may have been cut off. Suppose that a
 total grows alike at two points, but the runs of one point end at step 60 and not at 100. Their last
 values are clearly lower, although the points do not differ. So the points are compared again at the
 last step that all their runs reach, and the verdict is withheld if the difference is not there.
 
-`column.py` asks this only if the runs end at different steps.
+`column.py` runs this check only if the runs end at different steps.
 """
 
 from __future__ import annotations
@@ -24,37 +24,49 @@ LENGTH_LEVEL = 0.2
 
 
 def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
-    """Say why a difference may only come from runs that end before the others, if it may.
+    """Return a caution if a difference may only come from runs that end before the others.
 
-    That is so if one point's runs fall short of the usual length, and the difference is not there
-    at the last step that all runs reach.
+    This is the case if one point's runs fall short of the usual length, and the difference is
+    absent at the last step that all runs reach.
     """
     runs = {label: courses.get(label, {}) for label in last.labels}
-    ends = {x: {k: c.end for k, c in own.items() if c.end is not None} for x, own in runs.items()}
-    every = [end for own in ends.values() for end in own.values()]
-    if not all(ends.values()) or min(every) == max(every) or every.count(max(every)) < 2:
+    ends = {
+        label: {key: course.end for key, course in point_courses.items() if course.end is not None}
+        for label, point_courses in runs.items()
+    }
+    all_ends = [end for point_ends in ends.values() for end in point_ends.values()]
+    if (
+        not all(ends.values())
+        or min(all_ends) == max(all_ends)
+        or all_ends.count(max(all_ends)) < 2
+    ):
         return None
-    step = min(every)
-    full = max(every)
+    common_step = min(all_ends)
+    full_length = max(all_ends)
     lengths = Evidence.of(_as_points(ends), last.labels, LENGTH_LEVEL, is_binary=False).found
     if not lengths.difference or (lengths.p or 0.0) >= LENGTH_LEVEL:
         return None
-    values = {x: {key: course.at(step) for key, course in own.items()} for x, own in runs.items()}
-    found = Evidence.of(_as_points(values), last.labels, last.alpha, is_binary=False).found
-    agrees = (found.difference or 0.0) * (last.found.difference or 0.0) > 0
-    if agrees and (found.p or 0.0) < last.alpha:
+    values = {
+        label: {key: course.at(common_step) for key, course in point_courses.items()}
+        for label, point_courses in runs.items()
+    }
+    at_common_step = Evidence.of(_as_points(values), last.labels, last.alpha, is_binary=False).found
+    agrees = (at_common_step.difference or 0.0) * (last.found.difference or 0.0) > 0
+    if agrees and (at_common_step.p or 0.0) < last.alpha:
         return None
     label = last.labels[0 if lengths.difference < 0 else 1]
-    early = [end for end in ends[label].values() if end < full]
+    early = [end for end in ends[label].values() if end < full_length]
     where = f"{min(early):g}" + (f" to {max(early):g}" if max(early) > min(early) else "")
-    alike, own = (shell.quote(f"last({metric}{w})") for w in (f"[:{int(step) + 1}]", ""))
+    common_metric, last_metric = (
+        shell.quote(f"last({metric}{window})") for window in (f"[:{int(common_step) + 1}]", "")
+    )
     return Caution(
         f"{len(early)} of {len(ends[label])} runs of {label} end at step {where}",
-        f", not {full:g}. To compare all runs at step {step:g}, pass --metric {alike}. "
-        f"If they are complete, pass --metric {own}",
+        f", not {full_length:g}. To compare all runs at step {common_step:g}, pass --metric {common_metric}. "
+        f"If they are complete, pass --metric {last_metric}",
         (label,),
     )
 
 
 def _as_points(values: Mapping[str, Mapping[Key, float]]) -> dict[str, RunValues]:
-    return {label: RunValues.of(own) for label, own in values.items()}
+    return {label: RunValues.of(runs) for label, runs in values.items()}

@@ -1,4 +1,4 @@
-"""The field `effects` of a ranking, which releases have promised. Answers use the tests of `sweeps`.
+"""The field `effects` of a ranking, kept for compatibility. Answers use the tests of `sweeps`.
 
 The F tests do not assume equal variances or correlations. They are those of Greenhouse and
 Geisser (1959) for shared seeds, and of Brunner, Dette and Munk (1997) for independent runs.
@@ -74,13 +74,13 @@ class Effect:
                 return Claim(f"{names} interact ({p}): the effect of one depends on the other")
             return Claim(f"{names} have no clear interaction", aside=p)
         means = list(self.means)
-        joint = ", "
+        separator = ", "
         if len(means) > MAX_LEVELS_SHOWN:
             means.sort(key=lambda pair: pair[1])
             means = [means[0], means[-1]]
-            joint = " to "
+            separator = " to "
         texts = zip(means, apart([mean for _, mean in means]), strict=True)
-        course = joint.join(f"{text} at {level}" for (level, _), text in texts)
+        course = separator.join(f"{text} at {level}" for (level, _), text in texts)
         predicate = "matters" if self.is_shown else "has no clear effect on average"
         return Claim(f"{names} {predicate} ({p}): {course}")
 
@@ -99,19 +99,21 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
     if len(factors) < 2 or math.prod(shape) != len(points) or len(points) > MAX_POINTS:
         return ()
     cells = {
-        tuple(factor.levels.index(factor.values[index]) for factor in factors): own
-        for index, own in enumerate(points)
+        tuple(factor.levels.index(factor.values[index]) for factor in factors): runs
+        for index, runs in enumerate(points)
     }
     common = sorted(set(points[0]).intersection(*points))
     is_independent = len(set().union(*points)) == sum(map(len, points))
     samples = [
-        as_values(own[key] for key in (own if is_independent else common))
-        for _, own in sorted(cells.items())
+        as_values(runs[key] for key in (runs if is_independent else common))
+        for _, runs in sorted(cells.items())
     ]
-    if len(cells) < len(points) or any(len(s) < 2 or not np.isfinite(s).all() for s in samples):
+    if len(cells) < len(points) or any(
+        len(sample) < 2 or not np.isfinite(sample).all() for sample in samples
+    ):
         return ()
     if not is_independent and 2 * len(common) < max(map(len, points)):
-        return ()  # the shared seeds do not speak for the other runs
+        return ()  # the shared seeds do not represent the other runs
     scale = scale_of(*samples)
     samples = [values / scale for values in samples]
     means = np.array([values.mean() for values in samples])
@@ -145,13 +147,24 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
 def tail_caution(
     effect: Values, samples: Sequence[Values], p: float, alpha: float, name: str, *, is_paired: bool
 ) -> Caution | None:
-    """Return a caution if the runs on one side of an effect have a long tail towards the other."""
+    """Return a caution if the runs on one side of an effect have a long tail towards the other.
+
+    Args:
+        effect: The contribution of the effect to the mean of each point.
+        samples: The values of each point's runs.
+        p: The p-value of the effect.
+        alpha: The significance level.
+        name: The name of the factor or factors in the caution.
+        is_paired: Whether all points have the same seeds, in the same order.
+    """
     from scipy.special import ndtri
 
     runs = list(zip(effect, samples, strict=True))
     centre = np.mean(np.concatenate(samples))
     sides = {
-        side: [values - values.mean() + centre + own for own, values in runs if sign * own > 0]
+        side: [
+            values - values.mean() + centre + offset for offset, values in runs if sign * offset > 0
+        ]
         for side, sign in (("high", 1), ("low", -1))
     }
     if is_paired and len(samples[0]) >= CONVINCING_PAIRS and (effect @ np.array(samples) > 0).all():
@@ -163,8 +176,10 @@ def tail_caution(
         high = np.maximum(high, 0)
         low = np.maximum(low, 0)
     tails = Tails({"high": high, "low": low})
-    least = tails.scaled(room) / unseen_share(min(map(len, samples)), alpha)
-    if tails.against("low", "high", 1, least) or tails.against("high", "low", -1, least):
+    min_distance = tails.scaled(room) / unseen_share(min(map(len, samples)), alpha)
+    if tails.against("low", "high", 1, min_distance) or tails.against(
+        "high", "low", -1, min_distance
+    ):
         return Caution(
             "a few runs are far from the others",
             f", and how far depends on {name}. More of those {OVERTURN}",
@@ -175,8 +190,10 @@ def tail_caution(
 def _projection(shape: Sequence[int], term: Sequence[int]) -> Values:
     """Return the matrix `[k, k]` that keeps only one effect of the points' means."""
     parts = [
-        np.eye(n) - 1 / n if axis in term else np.full((n, n), 1 / n)
-        for axis, n in enumerate(shape)
+        np.eye(n_levels) - 1 / n_levels
+        if axis in term
+        else np.full((n_levels, n_levels), 1 / n_levels)
+        for axis, n_levels in enumerate(shape)
     ]
     return np.asarray(reduce(np.kron, parts), dtype=np.float64)
 
@@ -197,9 +214,9 @@ def _test(
     total = float(np.trace(noise))
     if total <= ROUNDING**2:
         return size, None
-    upper = total**2 / np.sum(noise * noise.T)
+    effect_freedom = total**2 / np.sum(noise * noise.T)
     if is_paired:
-        lower = upper * (sizes[0] - 1)
+        noise_freedom = effect_freedom * (sizes[0] - 1)
     else:
-        lower = total**2 / np.sum(np.diag(noise) ** 2 / (sizes - 1))
-    return size, float(fdtrc(upper, lower, effect @ effect / total))
+        noise_freedom = total**2 / np.sum(np.diag(noise) ** 2 / (sizes - 1))
+    return size, float(fdtrc(effect_freedom, noise_freedom, effect @ effect / total))

@@ -24,7 +24,7 @@ from quorumlab.sim_core.system.machine import shell
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
 POINTS_BY_POINT = 4
-"""Up to this many points get a table each. With more, each metric gets one."""
+"""Up to this many points get a table each. With more points, each metric gets a table."""
 
 
 @dataclass(frozen=True)
@@ -40,8 +40,8 @@ class ComparisonTable:
 
 def comparison_tables(report: Report) -> list[ComparisonTable]:
     """Split a report into one table per point, or per metric if there are many points."""
-    n_points = len({c.point for c in report.comparisons})
-    n_metrics = len({c.metric for c in report.comparisons})
+    n_points = len({comparison.point for comparison in report.comparisons})
+    n_metrics = len({comparison.metric for comparison in report.comparisons})
     is_by_point = n_points <= max(POINTS_BY_POINT, n_metrics // 2)
     subject, first = ("point", "metric") if is_by_point else ("metric", "point")
     parts: dict[str, list[Comparison]] = {}
@@ -52,12 +52,12 @@ def comparison_tables(report: Report) -> list[ComparisonTable]:
 
 def size_of(comparison: Comparison) -> str:
     """Return the sample size of a comparison as text."""
-    found = comparison.found
-    if not found.is_paired:
-        return f"{found.n} and {found.n_baseline}"
+    estimate = comparison.found
+    if not estimate.is_paired:
+        return f"{estimate.n} and {estimate.n_baseline}"
     if comparison.spread is not None:
-        return f"{found.n:,} draws"
-    return "1 pair" if found.n == 1 else f"{found.n} pairs"
+        return f"{estimate.n:,} draws"
+    return "1 pair" if estimate.n == 1 else f"{estimate.n} pairs"
 
 
 def _probability(p: float | None) -> str:
@@ -69,42 +69,48 @@ def _probability(p: float | None) -> str:
 
 
 FIGURES: dict[str, Callable[[Comparison], str]] = {
-    "baseline": lambda c: plain(c.found.baseline_mean),
-    "mean": lambda c: plain(c.found.mean),
-    "difference": lambda c: c.amount,
-    "d": lambda c: "-" if c.found.effect_size is None else f"{c.found.effect_size:+.2f}",
-    "p": lambda c: _probability(None if c.is_fact else c.p_adjusted),
-    "saved": lambda c: c.saved,
+    "baseline": lambda comparison: plain(comparison.found.baseline_mean),
+    "mean": lambda comparison: plain(comparison.found.mean),
+    "difference": lambda comparison: comparison.amount,
+    "d": lambda comparison: (
+        "-" if comparison.found.effect_size is None else f"{comparison.found.effect_size:+.2f}"
+    ),
+    "p": lambda comparison: _probability(None if comparison.is_fact else comparison.p_adjusted),
+    "saved": lambda comparison: comparison.saved,
 }
 """Cell formatters by column heading, from left to right."""
 
 
 OVER_DRAWS: dict[str, Callable[[Comparison], str]] = {
     **{name: FIGURES[name] for name in ("baseline", "mean", "difference")},
-    "lower in": lambda c: percent(c.spread.chance_lower) if c.spread else "-",
-    "higher in": lambda c: percent(c.spread.chance_higher) if c.spread else "-",
+    "lower in": lambda comparison: (
+        percent(comparison.spread.chance_lower) if comparison.spread else "-"
+    ),
+    "higher in": lambda comparison: (
+        percent(comparison.spread.chance_higher) if comparison.spread else "-"
+    ),
 }
 PERCENTILE_HEADS = ("metric", "point", "percentile", "value", "95 % interval")
 
 
 def figures_of(report: Report) -> dict[str, Callable[[Comparison], str]]:
     """Return the cell formatters of a report's tables."""
-    return OVER_DRAWS if any(c.spread for c in report.comparisons) else FIGURES
+    return OVER_DRAWS if any(comparison.spread for comparison in report.comparisons) else FIGURES
 
 
 def percentile_rows(report: Report) -> list[tuple[str, ...]]:
     """Return the cells of the table of percentiles."""
     return [
         (
-            each.metric,
-            each.point,
-            "median" if each.percentile == 50 else f"{each.percentile:g}",
-            plain(each.value),
-            f"needs {runs_for_percentile(each.percentile, report.alpha):,} runs"
-            if each.ci_low is None or each.ci_high is None
-            else f"{plain(each.ci_low)} to {plain(each.ci_high)}",
+            estimate.metric,
+            estimate.point,
+            "median" if estimate.percentile == 50 else f"{estimate.percentile:g}",
+            plain(estimate.value),
+            f"needs {runs_for_percentile(estimate.percentile, report.alpha):,} runs"
+            if estimate.ci_low is None or estimate.ci_high is None
+            else f"{plain(estimate.ci_low)} to {plain(estimate.ci_high)}",
         )
-        for each in report.percentiles
+        for estimate in report.percentiles
     ]
 
 
@@ -146,14 +152,17 @@ def explanations(report: Report) -> list[str]:
         ]
     if not report.n_tests:
         return []
-    least = plain(report.smallest.relative * MIN_MEAN)
+    min_difference = plain(report.smallest.relative * MIN_MEAN)
     lines = [
         f"±: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
         f"p: Holm-adjusted for {report.family}; significant below {report.alpha:g}.",
         "d: effect size. saved: share of the variance that pairing removed.",
     ]
-    is_open = any(c.replicates_needed for c in report.comparisons)
-    is_small = any(c.is_small and c.verdict != Verdict.EQUAL for c in report.comparisons)
+    is_open = any(comparison.replicates_needed for comparison in report.comparisons)
+    is_small = any(
+        comparison.is_small and comparison.verdict != Verdict.EQUAL
+        for comparison in report.comparisons
+    )
     if is_open:
         lines.append("n≈: replicates needed to detect the smallest relevant difference.")
     if is_small:
@@ -161,13 +170,17 @@ def explanations(report: Report) -> list[str]:
     if is_open or is_small:
         lines.append(
             f"Smallest relevant difference: {percent(report.smallest.relative)} of the baseline's "
-            f"mean (for shares: of its distance from 0 or 1, at least {least}), unless set with --smallest-effect."
+            f"mean (for shares: of its distance from 0 or 1, at least {min_difference}), unless set with --smallest-effect."
         )
-    undirected = [c for c in report.findings if c.verdict in (Verdict.HIGHER, Verdict.LOWER)]
+    undirected = [
+        comparison
+        for comparison in report.findings
+        if comparison.verdict in (Verdict.HIGHER, Verdict.LOWER)
+    ]
     if undirected and (report.n_points == 2 or report.rankings):
         name = shell.quote(undirected[0].metric)
         lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
-    if any(c.found.test in EXACT for c in report.comparisons):
+    if any(comparison.found.test in EXACT for comparison in report.comparisons):
         lines.append("Metrics that are 0 or 1 get exact tests; [ ] is their interval.")
     if report.saved and report.is_reproducible:
         saved = median(report.saved)

@@ -21,7 +21,7 @@ from quorumlab.sim_core.system.machine import shell
 
 TYPED_DIGITS = 6
 SYNTAX = r"\$\{(calc:|parameters\.|\.+)?|[}']"
-"""What an interpolation has besides its formula."""
+"""The pattern of the syntax that surrounds the formula in an interpolation."""
 
 
 @dataclass(frozen=True)
@@ -33,11 +33,11 @@ class PointResult:
     """Settings that differ between points, by configuration key."""
     intervals: Mapping[str, Interval]
     parts: tuple[str, ...] = ()
-    """The parts of the study that have this point."""
+    """The parts of the study that contain this point."""
     derived: Iterable[tuple[str, str]] = ()
     """The keys whose values are interpolations, each with its interpolation."""
     names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
-    """The points of an experiment share them."""
+    """The names of the factors, which all points of an experiment share."""
 
 
 def point_results(
@@ -45,14 +45,17 @@ def point_results(
     records: Sequence[RunRecord],
     intervals: Sequence[Mapping[str, Interval]] = (),
 ) -> list[PointResult]:
-    """Return each point with its distinguishing settings and its means, which may be given."""
+    """Return each point with its distinguishing settings and its means.
+
+    The means are computed from `records`, unless `intervals` provides them.
+    """
     values = _differing_settings(labels, records)
     origins = {record.label: record.origin for record in records}
     means = intervals or point_intervals(records, labels)
     names = names_of(records)
     return [
-        PointResult(label, own, found, *origins.get(label, NO_ORIGIN), names)
-        for label, own, found in zip(labels, values, means, strict=True)
+        PointResult(label, settings, point_means, *origins.get(label, NO_ORIGIN), names)
+        for label, settings, point_means in zip(labels, values, means, strict=True)
     ]
 
 
@@ -69,8 +72,8 @@ def with_formulas(points: Sequence[PointResult]) -> Sequence[PointResult]:
     def values_of(point: PointResult) -> dict[str, Any]:
         values = dict(point.values)
         for key, text in point.derived:
-            own = [name for name in values if is_within(name, [key])]
-            values |= dict.fromkeys(own, re.sub(SYNTAX, "", text).strip())
+            derived_keys = [name for name in values if is_within(name, [key])]
+            values |= dict.fromkeys(derived_keys, re.sub(SYNTAX, "", text).strip())
         return values
 
     return [replace(point, values=values_of(point)) if point.derived else point for point in points]
@@ -82,7 +85,10 @@ def _differing_settings(
     by_label = {record.label: record.config for record in records}
     configs = [by_label.get(label, {}) for label in labels]
     names = point_names(configs)
-    chosen = [{k: v for k, v in each.items() if k not in names.derived_keys} for each in configs]
+    chosen = [
+        {key: value for key, value in config.items() if key not in names.derived_keys}
+        for config in configs
+    ]
     return differing_settings(chosen, names)
 
 
@@ -94,10 +100,13 @@ class Factor:
     values: tuple[Any, ...]
     title: str | None = field(default=None, compare=False)
     titles_of_values: Mapping[Any, str] = field(default_factory=dict, compare=False)
-    """With `title`, the study's own words. Only figures and tables get them (`findings/words.py`)."""
+    """The study's titles for the values.
+
+    Like `title`, they are used only in figures and tables (`findings/words.py`).
+    """
     names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
     is_of_parts: bool = field(default=False, compare=False)
-    """Whether its values are the parts of the study (`sweeps/scenarios.py`)."""
+    """Whether the factor's values are the parts of the study (`sweeps/scenarios.py`)."""
 
     @property
     def short_name(self) -> str:
@@ -120,26 +129,27 @@ class Factor:
 
     @cached_property
     def is_number(self) -> bool:
-        """Whether all values are numbers. Infinity is the largest one, as for a capacity without a limit."""
+        """Whether all values are numbers. Infinity counts too, as for an unlimited capacity."""
         return all(map(_is_number, self.values))
 
     @cached_property
     def levels(self) -> tuple[Any, ...]:
         """Distinct values: sorted if numeric, otherwise in the order of the points.
 
-        None follows the numbers. It may mean no limit, off or automatic, so it has no place on their axis.
+        None follows the numbers. It may mean no limit, off or automatic, so it has no position on
+        the numeric axis.
 
         >>> Factor("depth", (10, None, 2)).levels
         (2, 10, None)
         """
-        found = tuple(dict.fromkeys(self.values))
-        numbers = sorted(filter(_is_number, found))
-        others = [value for value in found if not _is_number(value)]
-        return (*numbers, *others) if others in ([], [None]) else found
+        distinct_values = tuple(dict.fromkeys(self.values))
+        numbers = sorted(filter(_is_number, distinct_values))
+        others = [value for value in distinct_values if not _is_number(value)]
+        return (*numbers, *others) if others in ([], [None]) else distinct_values
 
     @cached_property
     def positions(self) -> list[float]:
-        """The levels of a number on an axis, where infinity lies one step beyond the others.
+        """The positions of numeric levels on an axis. Infinity lies one step beyond the others.
 
         >>> Factor("beds", (10, math.inf, 30)).positions
         [10.0, 30.0, 50.0]
@@ -161,14 +171,18 @@ class Factor:
 
     @cached_property
     def _digits(self) -> int:
-        """Values are shown as they were typed. Computed ones get the digits that tell them apart."""
+        """The digits to show: as typed, or enough to distinguish computed values."""
         numbers = [level for level in self.levels if isinstance(level, float)]
-        are_typed = all(f"{x:.{TYPED_DIGITS}g}" == f"{x:.12g}" or x.is_integer() for x in numbers)
-        least = TYPED_DIGITS if are_typed else 3
+        are_typed = all(
+            f"{number:.{TYPED_DIGITS}g}" == f"{number:.12g}" or number.is_integer()
+            for number in numbers
+        )
+        min_digits = TYPED_DIGITS if are_typed else 3
         return next(
-            n
-            for n in range(least, 18)
-            if len({f"{x:.{n}g}" for x in numbers}) == len(numbers) or n == 17
+            n_digits
+            for n_digits in range(min_digits, 18)
+            if len({f"{number:.{n_digits}g}" for number in numbers}) == len(numbers)
+            or n_digits == 17
         )
 
 
@@ -180,7 +194,9 @@ def varying_factors(points: Sequence[PointResult]) -> list[Factor]:
     """Return a factor for each setting that varies, and is not just an option of some choices."""
     keys = dict.fromkeys(key for point in points for key in point.values)
     factors = [
-        Factor(plain_name(key), tuple(p.values.get(key) for p in points), names=points[0].names)
+        Factor(
+            plain_name(key), tuple(point.values.get(key) for point in points), names=points[0].names
+        )
         for key in keys
     ]
     varying = [factor for factor in factors if len(factor.levels) > 1]
@@ -191,15 +207,16 @@ def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> 
     """Return the factors that vary, except those that another factor determines.
 
     For example, `policy.limit` is dropped if each kind of policy has its own limit. With
-    `keeps_groups`, a setting stays if it divides the values of another into groups. The algorithm does
-    that if each has its own grid, and their points must not be taken for one curve.
+    `keeps_groups`, a setting stays if it divides the values of another setting into groups. For
+    example, the algorithm stays if each algorithm has its own grid, because the points of different
+    algorithms must not be mistaken for one curve.
 
     >>> values = [{"a": "none", "b": 1}, {"a": "liar", "a.share": 0.2, "b": 1}, {"a": "none", "b": 2}]
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
     ['a', 'b']
     """
     kept = varying_factors(points)
-    for factor in sorted(kept, key=lambda f: len(f.name), reverse=True):
+    for factor in sorted(kept, key=lambda factor: len(factor.name), reverse=True):
         others = [other for other in kept if other is not factor]
         if keeps_groups:
             others = [other for other in others if _may_stand_for(other, factor)]
@@ -220,11 +237,15 @@ def points_of(labels: Sequence[str], records: Sequence[RunRecord]) -> list[Point
 
 def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: str) -> str:
     """Suggest another baseline for a point that differs from this one in several factors."""
-    levels = {label: [f.values[index] for f in factors] for index, label in enumerate(labels)}
+    levels = {
+        label: [factor.values[index] for factor in factors] for index, label in enumerate(labels)
+    }
 
     def at_distance(label: str, n_factors: int) -> str | None:
-        own = levels.get(label, [])
-        return next((x for x in levels if sum(map(ne, own, levels[x])) == n_factors), None)
+        settings = levels.get(label, [])
+        return next(
+            (other for other in levels if sum(map(ne, settings, levels[other])) == n_factors), None
+        )
 
     point = at_distance(baseline, 2)
     neighbour = None if point is None else at_distance(point, 1)
@@ -237,19 +258,26 @@ def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: st
 
 
 def _is_option(factor: Factor, factors: Sequence[Factor]) -> bool:
-    """Return whether a setting only comes with some choices of a word, and then has one value.
+    """Return whether a setting exists only for some choices of a string factor, with one value.
 
     For example, two of three strategies have `cap=1000`. As a factor, `cap` would keep the third
     strategy from being compared with them.
     """
     if len(factor.levels) != 2 or None not in factor.levels:
         return False
-    choices = (f for f in factors if all(isinstance(level, str) for level in f.levels))
-    return any(len({*zip(f.values, factor.values, strict=True)}) == len(f.levels) for f in choices)
+    choices = (other for other in factors if all(isinstance(level, str) for level in other.levels))
+    return any(
+        len({*zip(other.values, factor.values, strict=True)}) == len(other.levels)
+        for other in choices
+    )
 
 
 def _may_stand_for(factor: Factor, other: Factor) -> bool:
-    """Return whether a factor renames another, is of its config group, or is a choice that sets a number."""
+    """Return whether a factor may replace another.
+
+    It may if it renames the other factor, belongs to the same config group, or is a choice that
+    sets a number.
+    """
     is_choice = all(isinstance(level, str) for level in factor.levels)
     is_of_group = overlap([factor.name], [other.name])
     return len(factor.levels) == len(other.levels) or is_of_group or (is_choice and other.is_number)

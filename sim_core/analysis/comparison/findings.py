@@ -1,7 +1,7 @@
 """The `Question` of a comparison, and the `Report` of its results. `report.py` makes a report.
 
-A report is data, and users get it as comparison.json. What outputs show is the `Findings` of
-`sim_core/findings`, which are made from it.
+A report is data, and users get it as comparison.json. Outputs show the `Findings` of
+`sim_core/findings`, which are made from the report.
 
 Scripts rely on `Report.comparisons` having a row for each point and metric. So the comparisons in
 outcomes that quorumlab has chosen, such as `max(ill)`, are kept apart in `of_expressions`.
@@ -81,9 +81,9 @@ class Question:
     with_bands: bool = False
     with_effects: bool = True
     with_verdicts: bool = True
-    """Without verdicts, no point is compared with the baseline, and only the first metric is ranked."""
+    """If false, no point is compared with the baseline, and only the first metric is ranked."""
     where: Where = field(default_factory=dict)
-    """The slice that the question is about. Callers of `compare` select its runs (`records_where`)."""
+    """The slice to analyse. Callers of `compare` select its runs (`records_where`)."""
 
     @classmethod
     def of(cls, config: ExperimentConfig) -> Question:
@@ -120,7 +120,10 @@ class Question:
         ('wait:lower', 'cost:higher', 'n')
         """
         known = directed(self.metrics)
-        return tuple(f"{m}:{known[m]}" if known.get(m) else m for m in asked) or self.metrics
+        return (
+            tuple(f"{metric}:{known[metric]}" if known.get(metric) else metric for metric in asked)
+            or self.metrics
+        )
 
 
 @dataclass(frozen=True)
@@ -138,7 +141,7 @@ class Report:
     rankings: tuple[Ranking, ...] = ()
     """One for each metric that has a direction, if there are three or more points."""
     warnings: tuple[str, ...] = ()
-    """What the model's runs say against trusting the results."""
+    """The reasons, seen in the model's runs, to distrust the results."""
     is_baseline_chosen: bool = False
     is_reproducible: bool = True
     """False if the model gave different results for the same seed."""
@@ -149,9 +152,10 @@ class Report:
     is_last_step: bool = False
     """Whether any outcome is the last value of a series."""
     outcomes: Mapping[str, Column] = field(default_factory=dict, repr=False, compare=False)
-    """What the answer is about, in its order. See `of_outcomes`."""
+    """The outcomes of the answer, in the answer's order. See `of_outcomes`."""
     of_expressions: tuple[Comparison, ...] = ()
-    """Comparisons in the outcomes that are expressions. Scripts expect only metrics in `comparisons`."""
+    """Comparisons in outcomes that are expressions. Scripts expect only metrics in `comparisons`.
+    """
     suggestions: tuple[Outcome, ...] = ()
     """Outcomes that would describe a named metric better than its last value does."""
     means: Mapping[str, Interval] = field(default_factory=dict)
@@ -176,7 +180,7 @@ class Report:
         """Number of points, with the baseline."""
         if self.sweep is not None:
             return len({*self.sweep.layout.labels, *self.sweep.layout.controls})
-        return 1 + len({c.point for c in self.comparisons})
+        return 1 + len({comparison.point for comparison in self.comparisons})
 
     @property
     def best(self) -> dict[str, list[str]]:
@@ -185,27 +189,34 @@ class Report:
 
     @property
     def is_at_last_step(self) -> bool:
-        """Whether "at the last step" can be said of the whole answer, since no outcome is an expression."""
-        return self.is_last_step and not any(c.is_derived for c in self.outcomes.values())
+        """Whether "at the last step" applies to the whole answer, as no outcome is an expression."""
+        return self.is_last_step and not any(column.is_derived for column in self.outcomes.values())
 
     @cached_property
     def of_outcomes(self) -> Report:
         """The report for an answer, whose `comparisons` are about the outcomes.
 
-        It lacks the metrics that outcomes stand for, such as the last value of a cycle.
+        It omits the metrics that outcomes replace, such as the last value of a cycle.
         """
         if not self.outcomes:
             return self
         places = {name: place for place, name in enumerate(self.outcomes)}
-        every = (*self.comparisons, *self.of_expressions)
-        points = {c.point: place for place, c in reversed([*enumerate(every)])}
-        kept = (c for c in every if c.metric in places)
+        all_comparisons = (*self.comparisons, *self.of_expressions)
+        points = {
+            comparison.point: place for place, comparison in reversed([*enumerate(all_comparisons)])
+        }
+        kept = (comparison for comparison in all_comparisons if comparison.metric in places)
         return replace(
             self,
-            comparisons=tuple(sorted(kept, key=lambda c: (points[c.point], places[c.metric]))),
+            comparisons=tuple(
+                sorted(
+                    kept,
+                    key=lambda comparison: (points[comparison.point], places[comparison.metric]),
+                )
+            ),
             of_expressions=(),
             means={name: self.means[name] for name in places if name in self.means},
-            tornados=tuple(each for each in self.tornados if each.metric in places),
+            tornados=tuple(tornado for tornado in self.tornados if tornado.metric in places),
         )
 
     @property
@@ -215,19 +226,22 @@ class Report:
             return self
         ranked = self.best
         return replace(
-            self, comparisons=tuple(c for c in self.comparisons if c.metric not in ranked)
+            self,
+            comparisons=tuple(
+                comparison for comparison in self.comparisons if comparison.metric not in ranked
+            ),
         )
 
     @property
     def pairs(self) -> str:
-        """What the paired runs are known to share."""
+        """A phrase for the pairs that names the property that their runs are known to share."""
         usual = "random numbers" if self.is_reproducible else "replicate number"
         return f"pairs with the same {self.shared or usual}"
 
     @property
     def n_tests(self) -> int:
         """Number of comparisons that have an adjusted p-value."""
-        return sum(c.p_adjusted is not None for c in self.comparisons)
+        return sum(comparison.p_adjusted is not None for comparison in self.comparisons)
 
     @property
     def family_sizes(self) -> tuple[int, int]:
@@ -235,8 +249,12 @@ class Report:
 
         They can exceed `n_tests`, because a report for an answer leaves comparisons out.
         """
-        every = (*self.comparisons, *self.of_expressions)
-        sizes = [c.family_size for c in every if c.p_adjusted is not None] or [0]
+        all_comparisons = (*self.comparisons, *self.of_expressions)
+        sizes = [
+            comparison.family_size
+            for comparison in all_comparisons
+            if comparison.p_adjusted is not None
+        ] or [0]
         return min(sizes), max(sizes)
 
     @property
@@ -249,13 +267,13 @@ class Report:
     @property
     def findings(self) -> list[Comparison]:
         """Facts and significant comparisons, smallest p-value first."""
-        shown = [c for c in self.comparisons if c.is_finding]
-        return sorted(shown, key=lambda c: round(by_p_value(c)[0], 4))
+        shown = [comparison for comparison in self.comparisons if comparison.is_finding]
+        return sorted(shown, key=lambda comparison: round(by_p_value(comparison)[0], 4))
 
     @property
     def saved(self) -> list[float]:
         """Share of variance that pairing removed, for each paired comparison."""
-        shares = (c.found.variance_saved for c in self.comparisons)
+        shares = (comparison.found.variance_saved for comparison in self.comparisons)
         return [share for share in shares if share is not None]
 
     def to_json(self) -> dict[str, Any]:
@@ -289,23 +307,25 @@ class Report:
                 for ranking in self.rankings
             ],
             "warnings": list(self.warnings),
-            "means": {metric: asdict(found) for metric, found in self.means.items()},
+            "means": {metric: asdict(interval) for metric, interval in self.means.items()},
             **self._further_json(),
         }
 
     def _further_json(self) -> dict[str, Any]:
-        found = self.uncertainty
+        uncertainty = self.uncertainty
         return {
-            "uncertainty": found
+            "uncertainty": uncertainty
             and {
-                "draws": found.n_draws,
-                "seeds": found.seeds,
-                "shares_of_variance": [each._asdict() for each in found.influences],
-                "value_of_information": [each._asdict() for each in found.information],
+                "draws": uncertainty.n_draws,
+                "seeds": uncertainty.seeds,
+                "shares_of_variance": [influence._asdict() for influence in uncertainty.influences],
+                "value_of_information": [
+                    information._asdict() for information in uncertainty.information
+                ],
             },
             "tradeoff": self.tradeoff and self.tradeoff.to_json(),
-            "percentiles": [each._asdict() for each in self.percentiles],
-            "tornados": [each.to_json() for each in self.tornados],
+            "percentiles": [percentile._asdict() for percentile in self.percentiles],
+            "tornados": [tornado.to_json() for tornado in self.tornados],
             "differing_steps": [
                 {"metric": bands.metric, "point": label, "side": side, "first": first, "last": last}
                 for bands in self.bands
@@ -318,29 +338,38 @@ class Report:
         """Return a flat row per comparison."""
         return [
             {
-                "point": c.point,
-                "baseline": c.baseline,
-                "metric": c.metric,
-                "verdict": str(c.verdict),
-                "sentence": c.sentence,
-                **{k: str(v) if k == "test" else v for k, v in vars(c.found).items()},
-                "p_holm": c.p_adjusted,
-                "smallest_effect": c.smallest_effect,
-                "replicates_needed": c.replicates_needed,
-                "n_undefined": c.n_undefined,
-                "caution": c.caution or None,
-                **(c.spread._asdict() if c.spread else dict.fromkeys(Spread._fields)),
+                "point": comparison.point,
+                "baseline": comparison.baseline,
+                "metric": comparison.metric,
+                "verdict": str(comparison.verdict),
+                "sentence": comparison.sentence,
+                **{
+                    key: str(value) if key == "test" else value
+                    for key, value in vars(comparison.found).items()
+                },
+                "p_holm": comparison.p_adjusted,
+                "smallest_effect": comparison.smallest_effect,
+                "replicates_needed": comparison.replicates_needed,
+                "n_undefined": comparison.n_undefined,
+                "caution": comparison.caution or None,
+                **(
+                    comparison.spread._asdict()
+                    if comparison.spread
+                    else dict.fromkeys(Spread._fields)
+                ),
                 **resampled,
             }
-            for c, resampled in zip(self.comparisons, self._resampled, strict=True)
+            for comparison, resampled in zip(self.comparisons, self._resampled, strict=True)
         ]
 
     @cached_property
     def _resampled(self) -> list[Mapping[str, float | None]]:
         is_small = len(self.comparisons) <= bootstrap.MAX_COMPARISONS
         return [
-            bootstrap.bootstrap_fields(s.values, s.baseline, self.alpha, is_paired=s.is_paired)
-            if is_small and s is not None and self.uncertainty is None
+            bootstrap.bootstrap_fields(
+                sample.values, sample.baseline, self.alpha, is_paired=sample.is_paired
+            )
+            if is_small and sample is not None and self.uncertainty is None
             else bootstrap.UNDEFINED
-            for s in (c.sample for c in self.comparisons)
+            for sample in (comparison.sample for comparison in self.comparisons)
         ]

@@ -1,4 +1,4 @@
-"""Sentences on what goes beyond the verdicts: curves, inputs and the meaning of ranges."""
+"""Sentences beyond the verdicts: on curves, on inputs and on the meaning of ranges."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ MAX_CURVES = 3
 MAX_SPANS = 3
 MAX_INPUTS = 3
 NOTABLE = 0.05
-"""An input is named from this share on."""
+"""An input is named if it explains at least this share of the variance."""
 MUCH = 0.2
 """Share of the variance below which the inputs together explain little."""
 FEW_DRAWS = 1_000
 
 
 def on_curves(report: Report) -> Iterator[Claim]:
-    """Yield when the curves of the first series differ from the baseline's."""
+    """Yield the steps at which the curves of the first series differ from the baseline's."""
     for bands in report.bands[:1]:
         for label in list(bands.differences)[:MAX_CURVES]:
             words = f"on average, {bands.metric} with {label} {_course(bands, label)}"
@@ -46,23 +46,32 @@ def _when(bands: Bands, first: int, last: int) -> str:
 
 
 def on_inputs(report: Report) -> Iterator[Claim]:
-    """Yield which inputs matter for the first open question, and what knowing them would be worth."""
-    found = report.uncertainty
-    if found is None:
+    """Yield the inputs that matter for the first open question, and the value of knowing them."""
+    uncertainty = report.uncertainty
+    if uncertainty is None:
         return
-    worth = next((each for each in found.information if each.perfect > 0), None)
+    worth = next(
+        (information for information in uncertainty.information if information.perfect > 0), None
+    )
     leaders = {ranking.metric: ranking.standings[0].label for ranking in report.rankings}
     influences = sorted(
-        found.influences,
-        key=lambda i: (worth is None or i.metric != worth.metric, leaders.get(i.metric) != i.point),
+        uncertainty.influences,
+        key=lambda influence: (
+            worth is None or influence.metric != worth.metric,
+            leaders.get(influence.metric) != influence.point,
+        ),
     )
-    for each in [i for i in influences if max(i.shares.values()) >= NOTABLE][:1]:
-        between = f"the difference in {each.metric} between {each.point} and {each.baseline}"
-        notable = {key: share for key, share in each.shares.items() if share >= NOTABLE}
-        named, share = _named({report.names.short(k): percent(v) for k, v in notable.items()})
-        subject = between if each.baseline else each.metric
-        points = (each.point, each.baseline) if each.baseline else ()
-        if sum(each.shares.values()) < MUCH:
+    for influence in [
+        candidate for candidate in influences if max(candidate.shares.values()) >= NOTABLE
+    ][:1]:
+        between = f"the difference in {influence.metric} between {influence.point} and {influence.baseline}"
+        notable = {key: share for key, share in influence.shares.items() if share >= NOTABLE}
+        named, share = _named(
+            {report.names.short(key): percent(share) for key, share in notable.items()}
+        )
+        subject = between if influence.baseline else influence.metric
+        points = (influence.point, influence.baseline) if influence.baseline else ()
+        if sum(influence.shares.values()) < MUCH:
             yield Claim(
                 f"no single input explains much of {subject}; the most is {named}", points, share
             )
@@ -70,7 +79,7 @@ def on_inputs(report: Report) -> Iterator[Claim]:
             yield Claim(f"{subject} varies most with {named}", points, share)
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     if worth is not None and not is_priced:
-        known = "all inputs and chance" if found.has_own_chance else "all inputs"
+        known = "all inputs and chance" if uncertainty.has_own_chance else "all inputs"
         key, value = next(iter(worth.by_input.items()), ("", 0.0))
         alone = (
             f"; knowing {report.names.short(key)} alone, by {plain(value)}"
@@ -83,37 +92,41 @@ def on_inputs(report: Report) -> Iterator[Claim]:
 
 
 def _named(shares: Mapping[str, str]) -> tuple[str, str]:
-    """Return the first inputs with their shares. The last share comes apart, as an aside."""
+    """Return the first inputs with their shares. The last share is separate, as an aside."""
     first, *rest = [Claim(name, aside=text) for name, text in shares.items()][:MAX_INPUTS]
     *before, last = [first._replace(aside=f"{first.aside} of its variance"), *rest]
-    return ", ".join([*(each.text for each in before), last.words]), last.aside
+    return ", ".join([*(claim.text for claim in before), last.words]), last.aside
 
 
 def on_ranges(report: Report) -> Iterator[str]:
-    """Yield what ranges and chances mean, and how exact they are."""
-    found = report.uncertainty
-    if found is None:
+    """Yield notes on the meaning and the precision of ranges and chances."""
+    uncertainty = report.uncertainty
+    if uncertainty is None:
         return
-    draws = "draws" if found.n_draws > 1 else "draw"
-    text = f"Ranges and percentages are over {found.n_draws:,} {draws} of the uncertain inputs"
-    spreads = [(c, c.spread) for c in report.comparisons if c.spread and c.spread.sd_chance]
-    if found.seeds > 1:
-        yield f"{text}, each the mean of {found.seeds} seeds. That leaves some of the model's randomness in them."
-        for c, spread in spreads[:1]:
+    draws = "draws" if uncertainty.n_draws > 1 else "draw"
+    text = (
+        f"Ranges and percentages are over {uncertainty.n_draws:,} {draws} of the uncertain inputs"
+    )
+    spreads = [
+        (comparison, comparison.spread)
+        for comparison in report.comparisons
+        if comparison.spread and comparison.spread.sd_chance
+    ]
+    if uncertainty.seeds > 1:
+        yield f"{text}, each the mean of {uncertainty.seeds} seeds. That leaves some of the model's randomness in them."
+        for comparison, spread in spreads[:1]:
             yield (
-                f"In single runs, the difference in {c.metric} of {c.point} varies by "
+                f"In single runs, the difference in {comparison.metric} of {comparison.point} varies by "
                 f"{plain(spread.sd_inputs)} through the inputs, and by {plain(spread.sd_chance)} "
                 "through randomness (standard deviations)."
             )
-    elif found.has_own_chance:
+    elif uncertainty.has_own_chance:
         yield f"{text}, and include the model's randomness, if it has any. To tell the two apart, set uncertainty.seeds=5."
     else:
         yield f"{text}."
-    if found.n_draws > 1:
+    if uncertainty.n_draws > 1:
         yield f"± is the {percent(1 - report.alpha)} margin of error of a mean. More draws shrink it, but not the ranges."
-    if found.n_draws < FEW_DRAWS:
-        error = (
-            f"The percentages may be off by {min(50, round(98 / math.sqrt(found.n_draws)))} points"
-        )
-        few = ", and ranges are too narrow" if found.n_draws < 2 * FEWEST_DRAWS else ""
+    if uncertainty.n_draws < FEW_DRAWS:
+        error = f"The percentages may be off by {min(50, round(98 / math.sqrt(uncertainty.n_draws)))} points"
+        few = ", and ranges are too narrow" if uncertainty.n_draws < 2 * FEWEST_DRAWS else ""
         yield f"{error}{few}. For more draws, raise experiment.replicates."

@@ -1,14 +1,14 @@
-"""Decide the verdict on a point and its baseline in one metric, and what speaks against it.
+"""Decide the verdict on a point and its baseline in one metric, and add its cautions.
 
-A p-value assumes that the runs are independent, and that those with a value stand for all. Neither
-need be true. So `judged` first gets the verdict of the test (`verdicts.verdict_of`), and then asks
-whether that verdict can stand:
+A p-value assumes that the runs are independent, and that the runs with a value represent all runs.
+Neither need be true. `judged` therefore first gets the verdict of the test (`verdicts.verdict_of`),
+and then checks whether that verdict can stand:
 
 1. If all runs of a point share one measurement of time or memory, the verdict becomes `not tested`.
 2. If missing runs could overturn it (`cautions.could_be_turned`), or if the difference only comes
    from runs that end early (`early_ends.py`), it becomes `too many missing runs`.
 3. A verdict that stands gets the cautions of `Column.doubts`. They change no figure.
-4. `too few replicates` gets an estimate of how many would do.
+4. `too few replicates` gets an estimate of the number of replicates needed.
 
 Steps 2 and 3 also apply to `equal` and `no difference shown`. These are claims too, namely that the
 difference is below the smallest effect, and users act on them.
@@ -20,7 +20,7 @@ For example, the baseline's mean is 100, so the smallest effect is 5. With ten p
     +3 ± 6                              too few replicates
     +8 ± 2, and two runs have failed    too many missing runs
 
-The last verdict is withdrawn because failures are rarely random: the runs that failed may be just
+The last verdict is withdrawn because failures are rarely random: the failed runs may be exactly
 those in which the point does badly.
 """
 
@@ -56,32 +56,47 @@ TOO_FEW_FOR_A_FACT = Caution("two replicates can agree by chance", ", so run mor
 
 def smallest_effect_of(column: Column, evidence: Evidence, question: Question) -> float | None:
     """Return the smallest difference from the baseline that matters, or None if that is unknown."""
-    part = evidence.sample
+    observations = evidence.sample
     return question.smallest.of(
         column.metric,
         evidence.found.baseline_mean,
         is_share=column.meaning.is_share or column.is_binary,
-        is_bounded=all(((v >= 0) & (v <= 1)).all() for v in (part.values, part.baseline)),
+        is_bounded=all(
+            ((values >= 0) & (values <= 1)).all()
+            for values in (observations.values, observations.baseline)
+        ),
     )
 
 
 def judged(
     column: Column, evidence: Evidence, p: float | None, family: Family, question: Question
 ) -> Comparison:
-    """Return the verdict with its cautions. `p` is adjusted for the tests of `family`."""
-    found = evidence.found
-    part = evidence.sample
+    """Return the verdict with its cautions.
+
+    Args:
+        column: The metric at all points.
+        evidence: The values of the point and the baseline, and their difference.
+        p: The p-value, adjusted for the tests of `family`.
+        family: The numbers of tests in the family.
+        question: The options of the comparison.
+    """
+    estimate = evidence.found
+    observations = evidence.sample
     meaning = column.meaning
-    least = smallest_effect_of(column, evidence, question)
-    is_shifted = column.is_shifted(part)
+    smallest_effect = smallest_effect_of(column, evidence, question)
+    is_shifted = column.is_shifted(observations)
     is_fact = is_shifted or column.are_facts(*evidence.labels)
-    verdict = verdict_of(found, p, least, meaning.better, question.alpha, is_fact=is_fact)
+    verdict = verdict_of(
+        estimate, p, smallest_effect, meaning.better, question.alpha, is_fact=is_fact
+    )
     cautions = [missing_runs(evidence), *column.cautions_for(*evidence.labels)]
-    if found.difference is not None and any(map(column.is_measured_once, evidence.labels)):
+    if estimate.difference is not None and any(map(column.is_measured_once, evidence.labels)):
         verdict = Verdict.UNTESTED
         cautions.insert(0, MEASURED_ONCE)
     elif verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
-        claim = evidence if verdict in FINDINGS else replace(evidence, margin=least or 0.0)
+        claim = (
+            evidence if verdict in FINDINGS else replace(evidence, margin=smallest_effect or 0.0)
+        )
         withheld = column.why_withheld(evidence) if verdict in FINDINGS else None
         if withheld or could_be_turned(claim):
             verdict = Verdict.INCOMPLETE
@@ -92,29 +107,31 @@ def judged(
         cautions.append(ONLY_IF_EXACT)
     elif verdict == Verdict.UNTESTED:
         cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
-    plan = None
-    settling = None
+    n_needed = None
+    n_to_settle = None
     if verdict == Verdict.TOO_FEW:
-        plan = needed(found, least, question.alpha, family.n_main)
-        settling = to_settle(found, least, question.alpha, family.n_main)
+        n_needed = needed(estimate, smallest_effect, question.alpha, family.n_main)
+        n_to_settle = to_settle(estimate, smallest_effect, question.alpha, family.n_main)
     # The estimates count measurements, but the user sets replicates, and several may share one.
     runs_per_value = max(column.batch_sizes.get(label, 1) for label in evidence.labels)
-    plan, settling = (n and round(n * runs_per_value) for n in (plan, settling))
+    n_needed, n_to_settle = (
+        count and round(count * runs_per_value) for count in (n_needed, n_to_settle)
+    )
     return Comparison(
         *evidence.labels,
         column.metric,
-        found,
-        part.n_undefined,
+        estimate,
+        observations.n_undefined,
         p,
-        least,
-        plan,
+        smallest_effect,
+        n_needed,
         verdict,
         meaning,
         tuple(filter(None, cautions)),
-        part,
+        observations,
         column.when,
         column.words,
         is_shifted=is_shifted,
-        replicates_to_settle=settling,
+        replicates_to_settle=n_to_settle,
         family_size=family.n_main if column.is_main else family.n_all,
     )
