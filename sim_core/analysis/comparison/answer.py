@@ -261,7 +261,7 @@ def _without_finding(
 
 
 def _scope(counted: Sequence[Comparison], *, is_part: bool) -> str:
-    """Name the metrics of counted comparisons, if the count leaves out the metrics with a ranking."""
+    """Name the metrics of counted comparisons, if the count omits the ranked metrics."""
     return (
         f" in {some(list(dict.fromkeys(comparison.metric for comparison in counted)))}"
         if is_part

@@ -84,8 +84,7 @@ class Evidence:
     found: Difference
     alpha: float
     margin: float | None = None
-    """If set, the claim is that the difference is below this margin, and otherwise that it is not
-    0.
+    """If set, the claim is that the difference is below it. If not, that the difference is not 0.
     """
 
     @classmethod

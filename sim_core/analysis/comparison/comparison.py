@@ -344,6 +344,6 @@ def by_p_value(comparison: Comparison) -> tuple[float, float]:
 
 
 def most_significant(comparisons: Sequence[Comparison], limit: int) -> list[Comparison]:
-    """Return at most `limit` comparisons, those with the smallest p-values, in their given order."""
+    """Return the `limit` comparisons with the smallest p-values, in their given order."""
     ranked = sorted(range(len(comparisons)), key=lambda index: by_p_value(comparisons[index]))
     return [comparisons[index] for index in sorted(ranked[:limit])]

@@ -154,8 +154,7 @@ class Report:
     outcomes: Mapping[str, Column] = field(default_factory=dict, repr=False, compare=False)
     """The outcomes of the answer, in the answer's order. See `of_outcomes`."""
     of_expressions: tuple[Comparison, ...] = ()
-    """Comparisons in outcomes that are expressions. Scripts expect only metrics in `comparisons`.
-    """
+    """Comparisons in outcomes that are expressions. Scripts expect metrics in `comparisons`."""
     suggestions: tuple[Outcome, ...] = ()
     """Outcomes that would describe a named metric better than its last value does."""
     means: Mapping[str, Interval] = field(default_factory=dict)
@@ -189,7 +188,7 @@ class Report:
 
     @property
     def is_at_last_step(self) -> bool:
-        """Whether "at the last step" applies to the whole answer, as no outcome is an expression."""
+        """Whether the whole answer is "at the last step", since no outcome is an expression."""
         return self.is_last_step and not any(column.is_derived for column in self.outcomes.values())
 
     @cached_property

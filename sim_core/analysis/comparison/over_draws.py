@@ -1,13 +1,13 @@
 """Comparisons under uncertain inputs. The answer is a range and a chance, and not a p-value.
 
 More draws make any mean difference significant, but the user stays as uncertain about the inputs as
-before. What helps a decision is how the difference varies over the draws. For example, a difference
+before. A decision depends on how the difference varies over the draws. For example, a difference
 with the mean -3 and the standard deviation 5 is negative in 73 % of the draws. Its verdict is
 `uncertain`, however many draws there are. `_verdict` has the rule.
 
 A column has one value for each draw (`analysis/per_draw.py`), and `analysis/uncertainty` has the
-mathematics. `Draws` keeps the single runs too, to tell the inputs' share of the spread from that of
-the model's own randomness.
+mathematics. `Draws` also keeps the single runs, to separate the spread that the inputs cause from
+the spread that the model's own randomness causes.
 """
 
 from __future__ import annotations
@@ -51,14 +51,14 @@ from quorumlab.sim_core.metrics.meanings import Direction
 from quorumlab.sim_core.runs.run_row import ENDED
 
 FEWEST_FOR_A_VERDICT = 6
-"""Fewer draws all agree too often by luck."""
+"""With fewer draws, all of them agree by chance too often."""
 MAX_INFLUENCES = 60
 MAX_NAMED = 3
 
 
 @dataclass(frozen=True)
 class Uncertainty:
-    """What the draws say beyond the single comparisons."""
+    """The results over the draws that go beyond single comparisons."""
 
     n_draws: int
     seeds: int
@@ -75,27 +75,29 @@ class Draws:
         """`records` are all runs, with each seed of a draw."""
         self._records = records
         self._has_seeds = has_several_seeds(records)
-        self._drawn = {(r.seed, r.draw or 0): r.drawn or {} for r in records}
-        self._draw_of = {r.pairing: r.draw for r in records} if self._has_seeds else {}
+        self._drawn = {(record.seed, record.draw or 0): record.drawn or {} for record in records}
+        self._draw_of = (
+            {record.pairing: record.draw for record in records} if self._has_seeds else {}
+        )
         self._inputs: dict[tuple[Key, ...], Inputs] = {}
 
     def comparison(self, column: Column, evidence: Evidence, least: float | None) -> Comparison:
         """Return the comparison of two points that have the same draws."""
-        part = evidence.sample
+        observations = evidence.sample
         alpha = column.alpha
-        spread = spread_of(part.values, part.baseline, alpha)
+        spread = spread_of(observations.values, observations.baseline, alpha)
         sources = self._sources(column.metric, evidence.labels)
         if sources:
             spread = spread._replace(sd_inputs=sources[0], sd_chance=sources[1])
-        found = replace(evidence.found, test=SignificanceTest.RANGE, p=None)
-        verdict = _verdict(spread, found.difference or 0.0, found.n, least, column)
-        if found.n <= (1 - MANY_MISSING) * len(part.all_values):
+        estimate = replace(evidence.found, test=SignificanceTest.RANGE, p=None)
+        verdict = _verdict(spread, estimate.difference or 0.0, estimate.n, least, column)
+        if estimate.n <= (1 - MANY_MISSING) * len(observations.all_values):
             verdict = Verdict.INCOMPLETE
         return Comparison(
             *evidence.labels,
             column.metric,
-            found,
-            part.n_undefined,
+            estimate,
+            observations.n_undefined,
             p_adjusted=None,
             smallest_effect=least,
             replicates_needed=None,
@@ -104,7 +106,7 @@ class Draws:
             cautions=tuple(
                 filter(None, [missing_runs(evidence), *column.cautions_for(*evidence.labels)])
             ),
-            sample=part,
+            sample=observations,
             when=column.when,
             words=column.words,
             spread=spread,
@@ -114,20 +116,26 @@ class Draws:
     def _sources(self, metric: str, labels: Sequence[str]) -> tuple[float, float] | None:
         if not self._has_seeds:
             return None
-        own, other = values_by_point(self._records, labels, metric).values()
-        gaps: dict[int | None, list[float]] = {}
-        for key, value in own.items():
-            base = other.get(key)
-            if value is not None and base is not None and math.isfinite(value - base):
-                gaps.setdefault(self._draw_of[key], []).append(value - base)
-        return two_sources([np.array(runs) for runs in gaps.values()])
+        point_runs, baseline_runs = values_by_point(self._records, labels, metric).values()
+        differences: dict[int | None, list[float]] = {}
+        for key, value in point_runs.items():
+            baseline_value = baseline_runs.get(key)
+            if (
+                value is not None
+                and baseline_value is not None
+                and math.isfinite(value - baseline_value)
+            ):
+                differences.setdefault(self._draw_of[key], []).append(value - baseline_value)
+        return two_sources([np.array(runs) for runs in differences.values()])
 
     def summary(self, columns: Sequence[Column], baseline: str) -> Uncertainty:
         """Return which inputs matter for the differences from the baseline, and for the choice."""
         influences: list[Influence] = []
         for column in columns:
             others = (
-                [x for x in column.finite if x != baseline] if baseline in column.finite else []
+                [label for label in column.finite if label != baseline]
+                if baseline in column.finite
+                else []
             )
             pairs = [[label, baseline] for label in others]
             for labels in pairs if len(column.points) > 1 else [list(column.finite)]:
@@ -142,16 +150,22 @@ class Draws:
         return Uncertainty(
             n_draws=self._n_ended_draws(),
             seeds=max(1, len(self._draw_of) // len(self._drawn)),
-            has_own_chance=not any(r.details.get("uses_no_randomness") for r in self._records),
+            has_own_chance=not any(
+                record.details.get("uses_no_randomness") for record in self._records
+            ),
             influences=tuple(influences),
             information=tuple(self._information(columns)),
         )
 
     def _n_ended_draws(self) -> int:
-        """Return the number of draws. While runs are still to come, count those that all points have."""
+        """Return the number of draws. While runs are pending, count those that all points have."""
         if all(run.state in ENDED for run in self._records):
             return len(self._drawn)
-        ended = {(r.label, r.seed, r.draw) for r in self._records if r.state in ENDED}
+        ended = {
+            (record.label, record.seed, record.draw)
+            for record in self._records
+            if record.state in ENDED
+        }
         return min(Counter(label for label, *_ in ended).values(), default=1)
 
     def _information(self, columns: Sequence[Column]) -> Iterator[Information]:
@@ -159,7 +173,7 @@ class Draws:
             if column.meaning.better != Direction.NEITHER and len(column.finite) > 1:
                 keys, values = complete_draws([column], list(column.finite))
                 is_whole = len(keys) > (1 - MANY_MISSING) * len(self._drawn)
-                # Missing draws may be just those in which another point would be the best.
+                # The missing draws may be exactly those in which another point would be the best.
                 if len(keys) >= FEWEST_DRAWS and is_whole:
                     yield self._inputs_of(keys).information(column.metric, column.sign * values[0])
 
@@ -174,7 +188,9 @@ class Draws:
 def complete_draws(columns: Sequence[Column], labels: Sequence[str]) -> tuple[list[Key], Values]:
     """Return the draws that have every value, and these values `[metrics, points, draws]`."""
     keys = list(columns[0].points[labels[0]]) if labels else []
-    rows = [[[column.points[x].get(key) for key in keys] for x in labels] for column in columns]
+    rows = [
+        [[column.points[label].get(key) for key in keys] for label in labels] for column in columns
+    ]
     values = np.array(rows, dtype=np.float64).reshape(len(columns), len(labels), len(keys))
     is_whole = np.isfinite(values).all(axis=(0, 1))
     complete = [key for key, keep in zip(keys, np.ravel(is_whole), strict=True) if keep]
@@ -182,7 +198,7 @@ def complete_draws(columns: Sequence[Column], labels: Sequence[str]) -> tuple[li
 
 
 def _verdict(
-    spread: Spread, difference: float, n: int, least: float | None, column: Column
+    spread: Spread, difference: float, n_pairs: int, smallest: float | None, column: Column
 ) -> Verdict:
     lower = spread.chance_lower
     higher = spread.chance_higher
@@ -190,10 +206,10 @@ def _verdict(
         return Verdict.EQUAL
     agreeing = higher if difference > 0 else lower
     is_clear = agreeing >= max((1 - column.alpha) * (lower + higher) - 1e-12, 0.5)
-    if is_clear and round(agreeing * n) >= FEWEST_FOR_A_VERDICT:
+    if is_clear and round(agreeing * n_pairs) >= FEWEST_FOR_A_VERDICT:
         return direction_of(difference, column.meaning.better)
-    is_small = max(map(abs, spread[:2])) < (least or 0.0) and abs(difference) < (least or 0.0)
-    return Verdict.NO_DIFFERENCE if is_small and n >= FEWEST_DRAWS else Verdict.UNCERTAIN
+    is_small = max(map(abs, spread[:2])) < (smallest or 0.0) and abs(difference) < (smallest or 0.0)
+    return Verdict.NO_DIFFERENCE if is_small and n_pairs >= FEWEST_DRAWS else Verdict.UNCERTAIN
 
 
 def ranking_over_draws(column: Column) -> Ranking | None:
@@ -235,8 +251,13 @@ def ranking_over_draws(column: Column) -> Ranking | None:
                 margin_of(gaps, column.alpha),
             )
         )
-    rivals = sorted((s for s in standings[1:] if s.chance_alone), key=lambda s: -s.chance_alone)
-    named = [f"{s.label} in {percent(s.chance_alone)}" for s in rivals[:MAX_NAMED]]
+    rivals = sorted(
+        (standing for standing in standings[1:] if standing.chance_alone),
+        key=lambda standing: -standing.chance_alone,
+    )
+    named = [
+        f"{standing.label} in {percent(standing.chance_alone)}" for standing in rivals[:MAX_NAMED]
+    ]
     alone = standings[0].chance_alone
     share = "every draw" if alone == 1 else f"{percent(alone)} of draws"
     claim = f" and is the best in {share}" + (f"; {', '.join(named)}" if named else "")
@@ -249,7 +270,10 @@ def ranking_over_draws(column: Column) -> Ranking | None:
         column.metric,
         column.meaning,
         tuple(standings),
-        Claim(claim, tuple(s.label for s in rivals[:MAX_NAMED])),
-        (*column.cautions_for(*(s.label for s in standings)), *missing_values(column)),
+        Claim(claim, tuple(standing.label for standing in rivals[:MAX_NAMED])),
+        (
+            *column.cautions_for(*(standing.label for standing in standings)),
+            *missing_values(column),
+        ),
         when=column.when,
     )

@@ -1,4 +1,4 @@
-"""Decide which runs of two points are compared, and whether in pairs. List the runs that are left out.
+"""Decide which runs of two points are compared and whether in pairs, and list the excluded runs.
 
 Runs with the same *key*, which is their seed and replicate number, share their random numbers. Their
 difference is free of the noise that they share, so two points are compared in pairs wherever they
@@ -10,12 +10,12 @@ another, or two experiments have different seeds. `sample` decides:
 3. One point may have runs with keys that the other lacks. All runs then count as independent
    samples if that is more precise, and the pairs are under half of the runs or contradict them.
 
-Points that have the same keys are always paired, even where pairing adds variance. To choose the
-test by its result would bias it.
+Points that have the same keys are always paired, even if pairing adds variance. Choosing the test
+by its result would bias the result.
 
-A run is *lost* if it has failed or is quarantined, and a value is *undefined* if a finished run has
-none. Both stay in `Observations.all_values`, so that `cautions.py` can ask whether they could
-overturn the verdict. A run that has not ended yet is in neither.
+A run is *lost* if it has failed or is quarantined. A value is *undefined* if a finished run has no
+value. Both stay in `Observations.all_values`, so that `cautions.py` can check whether they could
+overturn the verdict. A run that has not ended yet is neither lost nor undefined.
 
 In this example, the third run has no value. The point is higher in both pairs, although the mean
 of its runs is lower than the baseline's:
@@ -42,10 +42,10 @@ from quorumlab.sim_core.analysis.records import RunRecord
 MIN_FOR_CORRELATION = 3
 LOST = ("failed", "quarantined")
 Key = tuple[int, int]
-"""What determines the random numbers of a run, see `RunRecord.pairing`."""
+"""The key that determines the random numbers of a run. See `RunRecord.pairing`."""
 Flags = NDArray[np.bool_]
 Pairs = NDArray[np.intp]
-"""`[2, n]`: the places of the runs that a point and its baseline have in common."""
+"""`[2, n]`: the indices of the runs that a point and its baseline have in common."""
 
 
 class RunValues(Mapping[Key, float | None]):
@@ -111,12 +111,12 @@ class EndedRuns:
 
     def values(self, metric: str) -> dict[str, RunValues]:
         """Return a metric at each point."""
-        found = {}
+        by_label = {}
         for label, (places, runs, is_lost) in self._points.items():
             array = as_values(run.get(metric) for run in runs)
             array[is_lost] = np.nan
-            found[label] = RunValues(places, array, is_lost)
-        return found
+            by_label[label] = RunValues(places, array, is_lost)
+        return by_label
 
 
 @dataclass(frozen=True)
@@ -165,28 +165,32 @@ def sample(runs: RunValues, baseline: RunValues) -> Observations:
     n_common = common.shape[1]
     if not n_common or len(pairs.values) in (0, max(len(runs), len(baseline))):
         return pairs
-    every = _sample(runs, baseline, common[:, :0])
-    most = max(len(every.values), len(every.baseline))
-    if most == len(pairs.values):
+    unpaired = _sample(runs, baseline, common[:, :0])
+    n_unpaired = max(len(unpaired.values), len(unpaired.baseline))
+    if n_unpaired == len(pairs.values):
         return pairs
-    means = mean_of(every.values), mean_of(every.baseline)
+    means = mean_of(unpaired.values), mean_of(unpaired.baseline)
     agree = (means[0] > means[1]) == (mean_of(pairs.values) > mean_of(pairs.baseline))
     has_unpaired = n_common < max(len(runs), len(baseline))
-    if has_unpaired and (2 * n_common < most or not agree) and _tells_more(every, pairs):
-        return every
+    if has_unpaired and (2 * n_common < n_unpaired or not agree) and _tells_more(unpaired, pairs):
+        return unpaired
     return replace(pairs, stored_means=means)
 
 
-def _tells_more(every: Observations, pairs: Observations) -> bool:
+def _tells_more(unpaired: Observations, pairs: Observations) -> bool:
     """Return whether all runs as two samples give a more precise difference than the pairs."""
     if len(pairs.values) < MIN_FOR_CORRELATION:
-        return min(len(every.values), len(every.baseline)) > 1
-    scale = scale_of(every.values, every.baseline)
-    own, other = (float((side / scale).std(ddof=1)) for side in (every.values, every.baseline))
+        return min(len(unpaired.values), len(unpaired.baseline)) > 1
+    scale = scale_of(unpaired.values, unpaired.baseline)
+    sd, baseline_sd = (
+        float((side / scale).std(ddof=1)) for side in (unpaired.values, unpaired.baseline)
+    )
     sides = pairs.values / scale, pairs.baseline / scale
     correlation = 0.0 if any(map(is_constant, sides)) else float(np.corrcoef(*sides)[0, 1])
-    paired = (own**2 + other**2 - 2 * correlation * own * other) / len(pairs.values)
-    return own**2 / len(every.values) + other**2 / len(every.baseline) < paired
+    paired_variance = (sd**2 + baseline_sd**2 - 2 * correlation * sd * baseline_sd) / len(
+        pairs.values
+    )
+    return sd**2 / len(unpaired.values) + baseline_sd**2 / len(unpaired.baseline) < paired_variance
 
 
 def mean_of(values: Values) -> float:
@@ -198,27 +202,34 @@ def mean_of(values: Values) -> float:
 def _common(runs: RunValues, baseline: RunValues) -> Pairs:
     if runs.places is baseline.places:
         return np.tile(np.arange(len(runs)), (2, 1))
-    pairs = [(at, baseline.places[key]) for key, at in runs.places.items() if key in baseline]
+    pairs = [(index, baseline.places[key]) for key, index in runs.places.items() if key in baseline]
     return np.array(pairs, dtype=np.intp).reshape(-1, 2).T
 
 
 def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Observations:
-    own = runs.array
-    other = baseline.array
+    values = runs.array
+    baseline_values = baseline.array
     is_paired = bool(common.size)
-    if is_paired and not common.shape[1] == len(own) == len(other):
-        own = own[common[0]]
-        other = other[common[1]]
-    has_own = np.isfinite(own)
-    has_other = np.isfinite(other)
+    if is_paired and not common.shape[1] == len(values) == len(baseline_values):
+        values = values[common[0]]
+        baseline_values = baseline_values[common[1]]
+    has_value = np.isfinite(values)
+    has_baseline = np.isfinite(baseline_values)
     if is_paired:
-        has_own = has_other = has_own & has_other
+        has_value = has_baseline = has_value & has_baseline
         is_lost = runs.is_lost[common[0]] | baseline.is_lost[common[1]]
-        n_undefined = (~is_lost).sum() - has_own.sum()
+        n_undefined = (~is_lost).sum() - has_value.sum()
     else:
         n_finished = len(runs) - runs.n_lost + len(baseline) - baseline.n_lost
-        n_undefined = n_finished - has_own.sum() - has_other.sum()
-    return Observations(own[has_own], other[has_other], is_paired, int(n_undefined), own, other)
+        n_undefined = n_finished - has_value.sum() - has_baseline.sum()
+    return Observations(
+        values[has_value],
+        baseline_values[has_baseline],
+        is_paired,
+        int(n_undefined),
+        values,
+        baseline_values,
+    )
 
 
 def as_values(outcomes: Iterable[float | None]) -> Values:
@@ -227,13 +238,17 @@ def as_values(outcomes: Iterable[float | None]) -> Values:
 
 
 def left_out(records: Sequence[RunRecord], baseline: str, paired: Container[str]) -> list[LeftOut]:
-    """Return the runs that are not compared, and why. `paired` are the points compared in pairs."""
-    found: dict[tuple[str, str], list[RunRecord]] = {}
+    """Return the runs that are not compared, with the reasons.
+
+    `paired` holds the labels of the points that are compared in pairs.
+    """
+    unfinished: dict[tuple[str, str], list[RunRecord]] = {}
     for record in records:
         if record.state != "finished":
-            found.setdefault((record.label, record.state), []).append(record)
+            unfinished.setdefault((record.label, record.state), []).append(record)
     gaps = [
-        LeftOut(label, len(runs), _reason(state, runs)) for (label, state), runs in found.items()
+        LeftOut(label, len(runs), _reason(state, runs))
+        for (label, state), runs in unfinished.items()
     ]
     finished: dict[str, list[RunRecord]] = {}
     for record in records:
@@ -250,16 +265,16 @@ def _reason(state: str, runs: Sequence[RunRecord]) -> str:
 
 def _without_partner(finished: Mapping[str, Sequence[RunRecord]], baseline: str) -> list[LeftOut]:
     """Return the finished runs whose partner has no result."""
-    base = {run.pairing for run in finished.get(baseline, ())}
-    found = []
-    for label, own in finished.items():
-        runs = {run.pairing for run in own}
-        common = len(runs & base)
-        if label == baseline or not common:
+    baseline_keys = {run.pairing for run in finished.get(baseline, ())}
+    excluded = []
+    for label, point_runs in finished.items():
+        keys = {run.pairing for run in point_runs}
+        n_common = len(keys & baseline_keys)
+        if label == baseline or not n_common:
             continue
         reason = "without a partner, only from the comparison with {}"
-        if len(runs) > common:
-            found.append(LeftOut(label, len(runs) - common, reason.format(baseline)))
-        if len(base) > common:
-            found.append(LeftOut(baseline, len(base) - common, reason.format(label)))
-    return found
+        if len(keys) > n_common:
+            excluded.append(LeftOut(label, len(keys) - n_common, reason.format(baseline)))
+        if len(baseline_keys) > n_common:
+            excluded.append(LeftOut(baseline, len(baseline_keys) - n_common, reason.format(label)))
+    return excluded

@@ -1,9 +1,9 @@
 """Choose the metrics that a question is about, and make a `Column` of each.
 
-Much of what decides a verdict cannot be seen in the values of two points. Whether a constant is
-exact depends on the other metrics, and whether a time counts depends on how it was measured. This
-module looks at the whole records once, and notes such things in the column. Verdicts, rankings and
-effects then need only the column.
+A verdict depends on much more than the values of two points. Whether a constant is exact depends on
+the other metrics, and whether a time counts depends on how it was measured. This module inspects
+the complete records once, and stores such facts in the column. Verdicts, rankings and effects then
+need only the column.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ from quorumlab.sim_core.text.messages import expect_known
 
 
 def metrics_of(records: Sequence[RunRecord], question: Question) -> tuple[list[str], list[str]]:
-    """Return the metrics that are asked for, by default the main ones, and the outcomes to add to them.
+    """Return the requested metrics, by default the main ones, and the outcomes to add to them.
 
     Raises:
         UserError: a metric is unknown.
@@ -66,7 +66,14 @@ def metrics_of(records: Sequence[RunRecord], question: Question) -> tuple[list[s
 def columns_of(
     records: Sequence[RunRecord], labels: Sequence[str], question: Question, metrics: Sequence[str]
 ) -> Iterator[Column]:
-    """Yield a column for each metric, with the runs of the points that have these labels."""
+    """Yield a column for each metric.
+
+    Args:
+        records: The runs of the experiment.
+        labels: The labels of the points that the columns contain.
+        question: The options of the comparison.
+        metrics: The names of the metrics.
+    """
     if not metrics:
         return
     meanings = meanings_of(records)
@@ -74,20 +81,23 @@ def columns_of(
     asked = directed(question.metrics)
     raced = directed([question.race.metric] if question.race else [])
     # Results that differ for one seed, such as timings, do not show that the seed has an effect.
-    has_chance = differ and all(r.details.get("reproducible") is not False for r in records)
+    has_chance = differ and all(
+        record.details.get("reproducible") is not False for record in records
+    )
     is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
     are_identical = are_copies(records)
     priced = _priced(question.tradeoff, meanings)
     # Place 0 gives a metric that the user has named or described its full part of the error rate.
     places = {
-        each.name: 0
-        if {each.name, each.metric} & meanings.declared.keys() or meanings.is_asked_for(each.name)
+        outcome.name: 0
+        if {outcome.name, outcome.metric} & meanings.declared.keys()
+        or meanings.is_asked_for(outcome.name)
         else place
-        for place, each in enumerate(meanings.outcomes)
-        if not each.is_minor
+        for place, outcome in enumerate(meanings.outcomes)
+        if not outcome.is_minor
     }
     ended = EndedRuns(records, labels)
-    with_courses = [r for r in records if r.courses and r.state == "finished"]
+    with_courses = [record for record in records if record.courses and record.state == "finished"]
     for metric in metrics:
         meaning = meanings.of(metric)
         better = asked.get(metric) or raced.get(metric) or priced.get(metric)
@@ -101,9 +111,9 @@ def columns_of(
         # An exact test of events would count copies of one run as independent evidence.
         is_binary = is_binary_metric(units, metric) and not (are_identical and _differ(points))
         courses: dict[str, dict[Key, Course]] = {}
-        for r in with_courses:
-            if metric in r.courses:
-                courses.setdefault(r.label, {})[r.pairing] = r.courses[metric]
+        for record in with_courses:
+            if metric in record.courses:
+                courses.setdefault(record.label, {})[record.pairing] = record.courses[metric]
         yield Column(
             metric,
             meaning,
@@ -120,42 +130,45 @@ def columns_of(
             n_folds=question.n_folds,
             expects_all_seeds=question.expects_all_seeds,
             is_measured=measured,
-            batch_sizes={label: sum(map(len, own)) / len(own) for label, own in shared.items()},
+            batch_sizes={
+                label: sum(map(len, measurements)) / len(measurements)
+                for label, measurements in shared.items()
+            },
             timed_by=_timed_by(records, metric) if measured else {},
             last_collected=_last_collected(records, labels, metric),
         )
 
 
 def _differ(points: Mapping[str, RunValues]) -> bool:
-    """Return whether the runs have more than one value. "Lost" and "undefined" each count as one."""
-    values = np.concatenate([own.array[~own.is_lost] for own in points.values()])
-    return len(np.unique(values)) + any(own.n_lost for own in points.values()) > 1
+    """Return whether the runs have several values. "Lost" and "undefined" each count as one."""
+    values = np.concatenate([runs.array[~runs.is_lost] for runs in points.values()])
+    return len(np.unique(values)) + any(runs.n_lost for runs in points.values()) > 1
 
 
 def _last_collected(
     records: Sequence[RunRecord], labels: Sequence[str], metric: str
 ) -> Mapping[str, RunValues]:
-    if not any(metric in r.details.get(LAST_COLLECTED, ()) for r in records):
+    if not any(metric in record.details.get(LAST_COLLECTED, ()) for record in records):
         return {}
     earlier = with_metrics(records, lambda run: run.details.get(LAST_COLLECTED, {}))
     return values_by_point(earlier, labels, metric)
 
 
 def _timed_by(records: Sequence[RunRecord], metric: str) -> dict[str, dict[Key, Hashable]]:
-    found: dict[str, dict[Key, Hashable]] = {}
-    for r in records if resources_behind(records, metric) - {PEAK} else ():
-        if r.state == "finished":
-            found.setdefault(r.label, {})[r.pairing] = r.timed_by
-    return found
+    commands: dict[str, dict[Key, Hashable]] = {}
+    for record in records if resources_behind(records, metric) - {PEAK} else ():
+        if record.state == "finished":
+            commands.setdefault(record.label, {})[record.pairing] = record.timed_by
+    return commands
 
 
 def _priced(tradeoff: TradeOffConfig | None, meanings: Meanings) -> dict[str, Direction]:
     """Return the cost and the effect of a trade-off with their directions."""
     named = directed([tradeoff.cost, tradeoff.effect] if tradeoff else [])
-    found = {}
+    directions = {}
     for (name, given), usual in zip(
         named.items(), (Direction.LOWER, Direction.HIGHER), strict=False
     ):
         declared = meanings.of(name).better
-        found[name] = given or (usual if declared == Direction.NEITHER else declared)
-    return found
+        directions[name] = given or (usual if declared == Direction.NEITHER else declared)
+    return directions

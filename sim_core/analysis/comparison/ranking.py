@@ -8,12 +8,14 @@ the truly best one, with the confidence 1 - alpha. `rank_points` takes these ste
    k points. That is the subset selection of Nelson, Swann, Goldsman and Song (2001).
 3. It adds a caution if a point was ruled out only by comparisons that have a caution themselves.
 
-Two other results go before the test of step 2, so that an answer never contradicts itself:
+Two other results take precedence over the test of step 2, so that an answer never contradicts
+itself:
 
 - If the report has a verdict on two points, that verdict says whether one beats the other.
-- After a sequential selection (a `Race`, see `analysis/selection.py`), the points that remain in it
-  are the set. A second test would bring back every point that got few replicates because it had
-  lost. The selection is set aside if a point that it has dropped leads in all stored runs.
+- After a sequential selection (a `Race`, see `analysis/selection.py`), the set consists of the
+  points that remain in the selection. A second test would bring back every point that got few
+  replicates because it had lost. The selection is ignored if a point that it has dropped leads in
+  all stored runs.
 
 For example, a, b and c have the means 10, 9.8 and 5, and higher is better. If a beats c but not b,
 the sentence says that a has the highest mean, and that b could also be the best.
@@ -53,10 +55,10 @@ from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
 MIN_POINTS = 3
 MAX_TESTS = 10_000
-"""With more pairs, points are only tested against the leaders, which rules out fewer."""
+"""With more pairs, points are tested only against the leaders, which rules out fewer points."""
 MAX_DOUBTED = 3
 MAX_CHECKED = 20
-"""Of the points that are ruled out, this many are checked for a caution, the closest to the leader."""
+"""The number of ruled-out points that are checked for a caution, closest to the leader first."""
 Decided = Mapping[tuple[str, str], bool]
 """Whether the first of two points beats the second, where the report has a verdict on them."""
 
@@ -74,17 +76,23 @@ class Standing(NamedTuple):
     low: float | None
     high: float | None
     chance_best: float | None = None
-    """With uncertain inputs: the share of draws in which it is the best. `low` and `high` are then a range."""
+    """With uncertain inputs: the share of draws in which the point is the best.
+
+    `low` and `high` are then a range over the draws.
+    """
     chance_alone: float = 0.0
     chance_tied: float = 0.0
-    """The shares of draws in which it is the only best, and one of several. `chance_best` splits ties."""
+    """The shares of draws in which the point is the only best, and is one of several.
+
+    `chance_best` splits ties.
+    """
     margin: float | None = None
     margin_behind: float | None = None
     """With uncertain inputs: the margins of error of `mean` and `behind`."""
 
     @property
     def status(self) -> str:
-        """What is known of the point by itself. `Ranking.statuses` also names a sole winner."""
+        """The status of the point by itself. `Ranking.statuses` also names a sole winner."""
         text = "could be best" if self.can_be_best else "ruled out"
         return f"{text}; {self.n_missing} missing" if self.n_missing else text
 
@@ -97,11 +105,11 @@ class Ranking:
     meaning: Metric
     standings: tuple[Standing, ...]
     claim: Claim
-    """What follows the `lead`."""
+    """The part of the sentence that follows the `lead`."""
     cautions: Cautions
     effects: tuple[Effect, ...] = ()
     when: str = ""
-    """Words for the step that the values are of."""
+    """The words that name the step of the values."""
     is_selection: bool = False
     """Whether a sequential selection has decided."""
 
@@ -120,11 +128,11 @@ class Ranking:
         """The means as text."""
         texts = apart([standing.mean for standing in self.standings])
         pairs = zip(self.standings, texts, strict=True)
-        return [with_margin(each.mean, each.margin) or text for each, text in pairs]
+        return [with_margin(standing.mean, standing.margin) or text for standing, text in pairs]
 
     @property
     def statuses(self) -> list[str]:
-        """What is known of each point, in the words of the sentence."""
+        """The status of each point, in the words of the sentence."""
         stays = "best" if len(self.best) == 1 else "could be best"
         leaves = "dropped" if self.is_selection else "ruled out"
         texts = [stays if standing.can_be_best else leaves for standing in self.standings]
@@ -132,14 +140,17 @@ class Ranking:
             texts = list(map(_chances_in_words, self.standings))
         texts[0] += " (caution)" if self.caution else ""
         pairs = zip(texts, self.standings, strict=True)
-        return [f"{text}; {s.n_missing} missing" if s.n_missing else text for text, s in pairs]
+        return [
+            f"{text}; {standing.n_missing} missing" if standing.n_missing else text
+            for text, standing in pairs
+        ]
 
     @property
     def lead(self) -> str:
         """The start of the sentence."""
         first, *rest = self.standings
         sign = 1 if self.meaning.better == Direction.HIGHER else -1
-        most = "highest" if sign > 0 else "lowest"
+        superlative = "highest" if sign > 0 else "lowest"
         value = f"{self.means[0]} {self.meaning.unit}".rstrip()
         ahead = [other for other in rest if sign * other.mean > sign * first.mean]
         if any(first.n_missing or not other.n_missing for other in ahead):
@@ -147,7 +158,7 @@ class Ranking:
         among = " among the points with all values" if ahead else ""
         verb = "shares" if any(other.mean == first.mean for other in rest) else "has"
         mean = "mean of" if "(" in self.metric else "mean"
-        return f"{first.label} {verb} the {most} {mean} {self.metric}{self.when} ({value}){among}"
+        return f"{first.label} {verb} the {superlative} {mean} {self.metric}{self.when} ({value}){among}"
 
     @property
     def answer(self) -> str:
@@ -178,7 +189,7 @@ def rank_points(
     """Return the ranking of points, or None if fewer than two have a value.
 
     With `race`, the runs are those of a sequential selection, which then decides unless all runs
-    together contradict it. No ranking contradicts what is `decided`.
+    together contradict it. The ranking never contradicts the verdicts in `decided`.
     """
     if len(column.finite) < 2:
         return None
@@ -192,9 +203,9 @@ def rank_points(
     for label in order:
         evidence = column.evidence(label, order[0])
         values = column.finite[label]
-        found = evidence.found
+        estimate = evidence.found
         n_missing = len(column.points[label]) - len(values)
-        ends = (found.ci_low, found.ci_high) if label != order[0] else (None, None)
+        ends = (estimate.ci_low, estimate.ci_high) if label != order[0] else (None, None)
         standings.append(
             Standing(
                 label,
@@ -202,7 +213,7 @@ def rank_points(
                 n_missing,
                 mean_of(values),
                 label in possible,
-                found.difference,
+                estimate.difference,
                 *ends,
             )
         )
@@ -231,7 +242,9 @@ class _Field:
         values = column.values
         # A hopeless point has an infinitely bad value. An unknown point has an infinite value or
         # too many missing ones, so that the mean of its finite values cannot be trusted.
-        self.hopeless = {x for x in column.finite if (self.sign * values[x] == -math.inf).any()}
+        self.hopeless = {
+            label for label in column.finite if (self.sign * values[label] == -math.inf).any()
+        }
         self.unknown = {
             label
             for label in column.finite
@@ -246,21 +259,23 @@ class _Field:
     def ordered(self) -> list[str]:
         """Return the points by their means, those with too few values for a mean last.
 
-        A point with fewer replicates gains nothing from lucky seeds: it is measured against the
-        point with the most, as a verdict would compare them.
+        Each point is compared with the point that has the most replicates, as a verdict would
+        compare them. A point with fewer replicates thus gains nothing from lucky seeds.
         """
         points = self.column.points
         finite = self.column.finite
-        reference = max(finite, key=lambda x: (len(finite[x]), self.sign * mean_of(finite[x])))
+        reference = max(
+            finite, key=lambda label: (len(finite[label]), self.sign * mean_of(finite[label]))
+        )
 
         def place(label: str) -> tuple[bool, bool, float]:
-            part = sample(points[label], points[reference])
-            own = part.values
-            other = part.baseline
-            if not len(own):
-                own = finite[label]
-                other = finite[reference]
-            gap = self.sign * (mean_of(other) - mean_of(own))
+            observations = sample(points[label], points[reference])
+            values = observations.values
+            reference_values = observations.baseline
+            if not len(values):
+                values = finite[label]
+                reference_values = finite[reference]
+            gap = self.sign * (mean_of(reference_values) - mean_of(values))
             return label in self.hopeless, label in self.unknown, gap
 
         return sorted(finite, key=place)
@@ -276,11 +291,14 @@ class _Field:
         if column.are_facts(higher, lower):
             both = np.array([column.finite[higher][0], column.finite[lower][0]])
             return bool(both[0] > both[1]) and not is_constant(both)
-        part = sample(column.points[higher], column.points[lower])
-        if column.is_shifted(part):
-            return bool(part.values[0] > part.baseline[0])
+        observations = sample(column.points[higher], column.points[lower])
+        if column.is_shifted(observations):
+            return bool(observations.values[0] > observations.baseline[0])
         p = p_of_lead(
-            part.values, part.baseline, is_paired=part.is_paired, is_binary=column.is_binary
+            observations.values,
+            observations.baseline,
+            is_paired=observations.is_paired,
+            is_binary=column.is_binary,
         )
         if p >= column.alpha / (len(column.finite) - 1):
             return False
@@ -289,11 +307,11 @@ class _Field:
     def rivals(self, label: str, ahead: Sequence[str]) -> Iterator[str]:
         """Yield the points that rule out a point. `ahead` are the points to test it against.
 
-        A point that has a verdict against the leader stays or leaves by verdicts alone.
+        If a point has a verdict against the leader, only verdicts decide whether it is ruled out.
         """
         yield from self.winners.get(label, ())
         if not ahead or (ahead[0], label) not in self.decided:
-            untested = (x for x in ahead if (x, label) not in self.decided)
+            untested = (rival for rival in ahead if (rival, label) not in self.decided)
             yield from (other for other in untested if self.beats(other, label))
 
 
@@ -301,16 +319,20 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
     """Return the points that cannot be ruled out, and the end of the sentence about them."""
     column = field.column
     leaders = order[: max(MIN_POINTS, MAX_TESTS // len(order))]
-    best = [x for place, x in enumerate(order) if not next(field.rivals(x, leaders[:place]), None)]
+    best = [
+        label
+        for place, label in enumerate(order)
+        if not next(field.rivals(label, leaders[:place]), None)
+    ]
     best = best or list(order)  # runs on other seeds can beat each other in a circle
-    # A point that is only beaten by way of another stays, if its verdict against the winner is open.
+    # A point that is beaten only indirectly stays, if its verdict against the winner is open.
     for label in order if len(best) == 1 else ():
         if field.decided.get((best[0], label)) is False:
-            best += [x for x in field.winners.get(label, [label]) if x not in best]
+            best += [winner for winner in field.winners.get(label, [label]) if winner not in best]
     if len(best) == 1:
         sure = "" if column.are_facts(*order) else f", with {percent(1 - column.alpha)} confidence"
         return best, Claim(f" and is the best in this metric{sure}")
-    if column.are_facts(*best) and len({column.finite[x][0] for x in best}) == 1:
+    if column.are_facts(*best) and len({column.finite[label][0] for label in best}) == 1:
         return best, Claim(f" with {some(best[1:])}", first_few(best[1:]))
     if column.are_copies:
         return best, Claim(f", followed by {some(order[1:])}", first_few(order[1:]), NOT_TESTED)
@@ -338,20 +360,22 @@ def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
     scores = [
         {
             replicate: field.sign * value
-            for (_, replicate), value in own.items()
+            for (_, replicate), value in runs.items()
             if value is not None
         }
-        for own in field.column.points.values()
+        for runs in field.column.points.values()
     ]
     selection = select_best(scores, race)
-    return {labels[k] for k in selection.remaining}, [labels[k] for k in selection.waiting]
+    return {labels[index] for index in selection.remaining}, [
+        labels[index] for index in selection.waiting
+    ]
 
 
 def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], Claim] | None:
     """Return the points that remain in a selection, and the end of the sentence about them.
 
-    Return None if the selection cannot decide the ranking, above all if later runs have put a point
-    ahead that the selection had dropped.
+    Return None if the selection cannot decide the ranking, in particular if later runs have put a
+    dropped point ahead.
     """
     remaining, waiting = _selection(field, race)
     if order[0] not in remaining or order[0] in field.winners:
@@ -395,15 +419,17 @@ def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> Cautio
         return FOLDS_OVERLAP
     for label in losers[:MAX_CHECKED]:
         ahead = order[: min(order.index(label), MAX_CHECKED)]
-        first: Cautions = ()
+        first_doubts: Cautions = ()
         for rival in list(field.rivals(label, ahead)) or order[:1]:
             evidence = column.evidence(label, rival)
             doubts = tuple(filter(None, column.doubts(evidence))) if evidence.n > 1 else ()
             if not doubts:
                 break
-            first = first or doubts
+            first_doubts = first_doubts or doubts
         else:
-            return Caution(f"{label} may be ruled out wrongly", points=(label,), reasons=first)
+            return Caution(
+                f"{label} may be ruled out wrongly", points=(label,), reasons=first_doubts
+            )
     return None
 
 

@@ -1,7 +1,7 @@
 """Compare all points with a baseline: the one place where a `Report` is made.
 
-`compare` first computes the evidence for every point and metric, then adjusts all p-values, and only
-then judges each difference. It cannot judge as it goes, because each adjusted p-value depends on
+`compare` first computes the evidence for every point and metric, then adjusts all p-values, and
+only then judges each difference. It cannot judge earlier, because each adjusted p-value depends on
 all the others.
 
 The families of tests are formed here:
@@ -17,8 +17,8 @@ For example, two points besides the baseline and three main outcomes give six te
 p-value must then be below 0.05 / 6. Twenty further metrics that are minor do not change that.
 
 A report can hold both verdicts and effects of factors. `_is_sweep` decides which of them are the
-answer. `rate=1,2,3` and `plan=a,b,c` ask how the results depend on that factor. A study's named points, or
-a baseline that the user has chosen, ask how the points compare.
+answer. `rate=1,2,3` and `plan=a,b,c` ask how the results depend on that factor. A study's named
+points, or a baseline that the user has chosen, ask how the points compare.
 """
 
 from __future__ import annotations
@@ -86,14 +86,21 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     draws = Draws(runs) if question.over_draws and all(run.drawn for run in runs) else None
     asked, added = metrics_of(records, question)
     columns = list(columns_of(records, labels, question, [*asked, *added]))
-    told = _in_order_of_outcomes(columns, records)
+    outcome_columns = _in_order_of_outcomes(columns, records)
     others = [label for label in labels if label != baseline and question.with_verdicts]
-    places = [(label, column) for label in others for column in columns]
-    found = [column.evidence(label, baseline) for label, column in places]
-    are_drawn = [draws is not None and e.found.is_paired and e.found.n > 1 for e in found]
-    ranks = [column.place for _, column in places]
+    tests = [(label, column) for label in others for column in columns]
+    all_evidence = [column.evidence(label, baseline) for label, column in tests]
+    are_drawn = [
+        draws is not None and evidence.found.is_paired and evidence.found.n > 1
+        for evidence in all_evidence
+    ]
+    ranks = [column.place for _, column in tests]
     adjusted = holm_with_priority(
-        [None if drawn else e.found.p for e, drawn in zip(found, are_drawn, strict=True)], ranks
+        [
+            None if drawn else evidence.found.p
+            for evidence, drawn in zip(all_evidence, are_drawn, strict=True)
+        ],
+        ranks,
     )
     family = Family.of(adjusted, ranks)
     points = points_of(labels, records)
@@ -104,12 +111,16 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         if draws and is_drawn
         else judged(column, evidence, p, family, question)
         for (_, column), evidence, p, is_drawn in zip(
-            places, found, adjusted, are_drawn, strict=True
+            tests, all_evidence, adjusted, are_drawn, strict=True
         )
     )
     # A selection gives points unequal numbers of runs on purpose, so none is reported as unpaired.
-    paired = {c.point for c in comparisons if c.found.is_paired and question.race is None}
-    ordered = [*told, *(column for column in columns if not column.outcome)]
+    paired = {
+        comparison.point
+        for comparison in comparisons
+        if comparison.found.is_paired and question.race is None
+    }
+    ordered = [*outcome_columns, *(column for column in columns if not column.outcome)]
     directions = [column for column in ordered if column.meaning.better != Direction.NEITHER]
     directions = directions if question.with_verdicts else directions[:1]
     ranked_factors = factors if question.with_verdicts else []
@@ -119,28 +130,41 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         else _ranking(column, comparisons, ranked_factors, question)
         for column in ([] if question.one_at_a_time else directions)
     )
-    alone = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
+    single_point_means = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
     settings = {record.label: record.point for record in records}
     keys = question.one_at_a_time
     names = points[0].names
-    swings = [t._replace(names=names) for c in ordered if keys for t in tornados(c, settings, keys)]
+    swings = [
+        tornado._replace(names=names)
+        for column in ordered
+        if keys
+        for tornado in tornados(column, settings, keys)
+    ]
     return Report(
         baseline=baseline,
         alpha=question.alpha,
         smallest=question.smallest,
-        comparisons=tuple(c for c in comparisons if c.metric not in added),
-        of_expressions=tuple(c for c in comparisons if c.metric in added),
+        comparisons=tuple(
+            comparison for comparison in comparisons if comparison.metric not in added
+        ),
+        of_expressions=tuple(
+            comparison for comparison in comparisons if comparison.metric in added
+        ),
         left_out=tuple(left_out(records, baseline, paired)),
         hint=baseline_hint(labels, factors, baseline),
         rankings=tuple(filter(None, rankings)),
         warnings=tuple(run_warnings(records, is_exact=question.is_deterministic)),
         is_baseline_chosen=question.baseline is not None,
-        is_reproducible=all(r.details.get("reproducible") is not False for r in records),
+        is_reproducible=all(record.details.get("reproducible") is not False for record in records),
         is_exact=any(column.is_exact for column in columns),
-        is_last_step=any(column.is_last_step for column in told),
-        outcomes={c.metric: c for c in told},
-        suggestions=tuple(suggestions(records, [column.metric for column in told])),
-        means={c.metric: alone[c.metric] for c in columns if c.metric in alone},
+        is_last_step=any(column.is_last_step for column in outcome_columns),
+        outcomes={column.metric: column for column in outcome_columns},
+        suggestions=tuple(suggestions(records, [column.metric for column in outcome_columns])),
+        means={
+            column.metric: single_point_means[column.metric]
+            for column in columns
+            if column.metric in single_point_means
+        },
         batched=tuple(column.metric for column in columns if column.batch_sizes),
         uncertainty=_with_own_chance(draws.summary(ordered, baseline), question) if draws else None,
         tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
@@ -164,16 +188,20 @@ def compare_pairs(
     needed_metrics = {metric for *_, metric in places}
     metrics = [name for name in directed(question.metrics) if name in needed_metrics]
     labels = list(dict.fromkeys(record.label for record in records))
-    columns = {c.metric: c for c in columns_of(records, labels, question, metrics)}
-    found = [(columns[m], columns[m].evidence(label, baseline)) for label, baseline, m in places]
-    tests = [evidence.found for _, evidence in found]
-    ranks = [column.place for column, _ in found]
+    columns = {column.metric: column for column in columns_of(records, labels, question, metrics)}
+    columns_and_evidence = [
+        (columns[metric], columns[metric].evidence(label, baseline))
+        for label, baseline, metric in places
+    ]
+    tests = [evidence.found for _, evidence in columns_and_evidence]
+    ranks = [column.place for column, _ in columns_and_evidence]
     p_values = [test.p if test.sd or test.difference else None for test in tests]
     adjusted = holm_with_priority(p_values, ranks)
     family = Family.of(adjusted, ranks)
     adjusted = [test.p if p is None else p for test, p in zip(tests, adjusted, strict=True)]
     return tuple(
-        judged(*each, p, family, question) for each, p in zip(found, adjusted, strict=True)
+        judged(*compared, p, family, question)
+        for compared, p in zip(columns_and_evidence, adjusted, strict=True)
     )
 
 
@@ -204,27 +232,29 @@ def _sweep(
     known = {column.metric: column for column in columns}
     more = [metric for metric in dict.fromkeys(metrics) if metric not in known]
     columns = [*columns, *columns_of(records, [point.label for point in points], question, more)]
-    ordered = _in_order_of_outcomes(columns, records) + [c for c in columns if not c.outcome]
-    return sweep_of(layout, ordered, question.smallest, max(r.horizon for r in records))
+    ordered = _in_order_of_outcomes(columns, records) + [
+        column for column in columns if not column.outcome
+    ]
+    return sweep_of(layout, ordered, question.smallest, max(record.horizon for record in records))
 
 
 def _in_order_of_outcomes(columns: Sequence[Column], records: Sequence[RunRecord]) -> list[Column]:
     """Return the columns that an answer is about."""
     places = {outcome.name: place for place, outcome in enumerate(meanings_of(records).outcomes)}
-    told = (column for column in columns if column.outcome)
-    return sorted(told, key=lambda column: places.get(column.metric, 0))
+    outcome_columns = (column for column in columns if column.outcome)
+    return sorted(outcome_columns, key=lambda column: places.get(column.metric, 0))
 
 
 def _is_sweep(layout: Layout, question: Question) -> bool:
-    """Return whether the user asks how results depend on values, and not how named points compare."""
+    """Return whether the user asks how results depend on values, not how named points compare."""
     if question.baseline or question.race or question.tradeoff or len(layout.labels) < MIN_POINTS:
         return False
     is_swept = question.is_table or bool(question.one_at_a_time)
     return is_swept or not (layout.has_own_names and question.with_verdicts)
 
 
-def _with_own_chance(found: Uncertainty, question: Question) -> Uncertainty:
-    return replace(found, has_own_chance=False) if question.is_deterministic else found
+def _with_own_chance(summary: Uncertainty, question: Question) -> Uncertainty:
+    return replace(summary, has_own_chance=False) if question.is_deterministic else summary
 
 
 def _tradeoff(
@@ -235,7 +265,7 @@ def _tradeoff(
         names = directed([question.tradeoff.cost, question.tradeoff.effect])
         cost, effect = (by_name[name] for name in names)
         return tradeoff_of(cost, effect, has_draws=has_draws, prices=question.tradeoff.prices)
-    # The peak and the last value of one metric are no two goals.
+    # The peak and the last value of one metric are not two separate goals.
     goals: dict[str, Column] = {}
     for column in directions:
         goals.setdefault(column.outcome.metric if column.outcome else column.metric, column)
@@ -247,30 +277,31 @@ def _tradeoff(
 def _percentiles(
     runs: Sequence[RunRecord], columns: Sequence[Column], question: Question
 ) -> Iterator[Percentile]:
-    """Yield the percentiles of single runs. Only one run of each draw counts, so they are independent."""
+    """Yield the percentiles of single runs. One run per draw is used, so they are independent."""
     if not question.percentiles:
         return
-    first = {
-        (r.label, r.replicate if r.draw is None else r.draw, r.seed): r for r in reversed(runs)
+    first_runs = {
+        (run.label, run.replicate if run.draw is None else run.draw, run.seed): run
+        for run in reversed(runs)
     }
     for column in (column for column in columns if not column.is_binary):
-        units = per_measurement(list(first.values()), column.metric)
-        for label, own in values_by_point(units, list(column.points), column.metric).items():
-            values = own.array[~np.isnan(own.array)]  # an infinite value has a rank
+        units = per_measurement(list(first_runs.values()), column.metric)
+        for label, point_runs in values_by_point(units, list(column.points), column.metric).items():
+            values = point_runs.array[~np.isnan(point_runs.array)]  # an infinite value has a rank
             for level in question.percentiles if len(values) else ():
-                found = percentile_of(values, level, question.alpha)
-                yield Percentile(label, column.metric, level, len(values), *found)
+                estimate = percentile_of(values, level, question.alpha)
+                yield Percentile(label, column.metric, level, len(values), *estimate)
 
 
 def _ranking(
     column: Column, comparisons: Sequence[Comparison], factors: Sequence[Factor], question: Question
 ) -> Ranking | None:
-    """Return the ranking in one metric. It takes over the verdicts, so that the two agree."""
+    """Return the ranking in one metric. It reuses the verdicts, so that the two agree."""
     better = column.meaning.better
     race = question.race
     if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
         race = None
-    if column.batch_sizes:  # a selection takes each replicate for a measurement
+    if column.batch_sizes:  # a selection treats each replicate as a measurement
         race = None
     if len(column.points) < MIN_POINTS and race is None:
         return None
@@ -279,9 +310,11 @@ def _ranking(
         return any(np.isinf(column.values[label]).any() for label in (c.point, c.baseline))
 
     decided = {}
-    for c in comparisons:
-        if c.metric == column.metric and not (c.verdict in EXPLAINED and has_infinity(c)):
-            decided[c.point, c.baseline] = c.verdict == Verdict.BETTER
-            decided[c.baseline, c.point] = c.verdict == Verdict.WORSE
+    for comparison in comparisons:
+        if comparison.metric == column.metric and not (
+            comparison.verdict in EXPLAINED and has_infinity(comparison)
+        ):
+            decided[comparison.point, comparison.baseline] = comparison.verdict == Verdict.BETTER
+            decided[comparison.baseline, comparison.point] = comparison.verdict == Verdict.WORSE
     ranking = rank_points(column, None if column.are_copies else race, decided)
     return ranking and replace(ranking, effects=factor_effects(factors, column))

@@ -1,8 +1,8 @@
 """The `Answer` of a study and its `Statement`s, with the parts that all kinds of answer share.
 
-A statement keeps its claim, its cautions and the points that it names apart. An output can
-therefore stress or shorten a part without parsing the sentence. And `said_once` can see that two
-statements have the same caution, and let the second one refer to the first.
+A statement stores its claim, its cautions and the points that it names separately. An output can
+therefore emphasize or shorten a part without parsing the sentence. `said_once` can also detect that
+two statements have the same caution, and make the second refer to the first.
 """
 
 from __future__ import annotations
@@ -40,13 +40,13 @@ class Statement(NamedTuple):
     points: tuple[str, ...] = ()
     """The labels that the claim names, each once, in that order."""
     aside: str = ""
-    """What stands in brackets at the end of the claim, and is best kept on one line."""
+    """The text in brackets at the end of the claim, which is best kept on one line."""
     reference: str = ""
     """The start of the aside, if that refers to an earlier caution."""
     cautions: Cautions = ()
     """The parts of `caution`, where they are known."""
     metric: str = ""
-    """The outcome, if the statement says how that depends on the factors of a sweep."""
+    """The outcome, if the statement describes its dependence on the factors of a sweep."""
 
     @property
     def text(self) -> str:
@@ -56,12 +56,12 @@ class Statement(NamedTuple):
 
 @dataclass(frozen=True)
 class Answer:
-    """What a report says, the most important first."""
+    """The statements of a report, the most important first."""
 
     heading: str
     statements: tuple[Statement, ...]
     notes: tuple[str, ...]
-    """What is true of all statements, and what to ask next. Each is said once, below them."""
+    """Notes that apply to all statements, and suggested next steps. Each appears once, below."""
     legend: str = ""
     """The note among the `notes` that explains ± and p."""
 
@@ -72,7 +72,7 @@ class Answer:
 
 
 def on_last_values(report: Report) -> Iterator[str]:
-    """Say how to ask about the whole run, if the user has named a metric whose last value says little."""
+    """Explain how to ask about the whole run, if a named metric's last value says little."""
     for outcome in report.suggestions[:1]:
         yield (
             f"{outcome.metric} stands for its last value. For {outcome.words}, "
@@ -83,9 +83,16 @@ def on_last_values(report: Report) -> Iterator[str]:
 def stated(
     claim: Claim, cautions: Cautions = (), lead: str = "", verdict: Verdict | None = None
 ) -> Statement:
-    """Return a claim with its cautions as a statement."""
+    """Return a claim with its cautions as a statement.
+
+    Args:
+        claim: The sentence without its cautions.
+        cautions: The reasons to doubt the claim. `ONLY_IF_EXACT` is left out.
+        lead: The start of the claim, which outputs may emphasize.
+        verdict: The verdict, if the claim is a finding.
+    """
     points = tuple(dict.fromkeys(claim.points))
-    cautions = tuple(each for each in cautions if each != ONLY_IF_EXACT)
+    cautions = tuple(caution for caution in cautions if caution != ONLY_IF_EXACT)
     return Statement(
         claim.text, worded(cautions), lead, verdict, points, claim.aside, cautions=cautions
     )
@@ -93,12 +100,14 @@ def stated(
 
 def of_tradeoff(found: TradeOff) -> list[Statement]:
     """Return the statements of a trade-off. Only the first one has its cautions."""
-    return [stated(claim, () if n else found.cautions) for n, claim in enumerate(found.claims)]
+    return [
+        stated(claim, () if index else found.cautions) for index, claim in enumerate(found.claims)
+    ]
 
 
 def of_tornados(tornados: Iterable[Tornado]) -> list[Statement]:
     """Return a statement on the widest swing of each tornado."""
-    return [stated(Claim(each.sentence), each.cautions) for each in tornados]
+    return [stated(Claim(tornado.sentence), tornado.cautions) for tornado in tornados]
 
 
 def of_ranking(ranking: Ranking) -> Statement:
@@ -112,14 +121,14 @@ def said_once(statements: Iterable[Statement]) -> Iterator[Statement]:
     """Yield the statements, with a short reference in place of a caution that was given before."""
     given: list[Cautions] = []
     for statement in statements:
-        own = statement.cautions
-        if not own or not any(_ends_with(earlier, own) for earlier in given):
+        cautions = statement.cautions
+        if not cautions or not any(_ends_with(earlier, cautions) for earlier in given):
             yield statement
-        elif given[-1] == own:
+        elif given[-1] == cautions:
             yield _referring(statement, "same caution")
         else:
-            yield _referring(statement, "caution as above", own[0])
-        given.append(own)
+            yield _referring(statement, "caution as above", cautions[0])
+        given.append(cautions)
 
 
 def _ends_with(cautions: Cautions, last: Cautions) -> bool:

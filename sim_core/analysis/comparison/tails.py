@@ -1,12 +1,14 @@
 """Cautions about extreme values that some runs have shown, and that could overturn a verdict.
 
-A mean is too certain if its runs have missed the far end of a long tail. That could be said of any
-verdict, so it is no reason for a caution. A verdict gets one only if a tail was seen, at its two
-points or at another, that works against the verdict and is large enough. `Tails.caution` asks:
+A mean is too certain if its runs have missed the far end of a long tail. That is possible for any
+verdict, so it does not justify a caution. A verdict gets a caution only if a tail was observed, at
+its two points or at another point, that works against the verdict and is large enough.
+`Tails.caution` asks:
 
-1. How far could the interval move before the claim falls? That is `Evidence.room`.
+1. How far could the interval move before the claim fails? That is `Evidence.room`.
 2. How common can a value be that none of the runs has shown? That is `unseen_share`.
-3. How far out must such values lie to use up the room? That is `least`: the room over that share.
+3. How far out must such values lie to use up the room? That is `least`: the room divided by that
+   share.
 4. Was a long tail seen on the dangerous side, and does `REACH` times its length exceed `least`?
 
 For example, a point is lower than the baseline by 3 ± 2 in ten pairs, so the room is 1. Ten runs can
@@ -41,7 +43,7 @@ SKEWED = 0.5
 WIDE_SPREAD = 0.6
 """Positive values whose standard deviation exceeds this share of their mean cannot be normal."""
 REACH = 3.0
-"""A tail is taken to reach this many times as far as it was seen to."""
+"""A tail is assumed to reach this many times as far as its observed length."""
 ALIKE = 0.8
 SHARED = 0.5
 STRANGE = 3.0
@@ -55,7 +57,7 @@ MOSTLY = 0.85
 OFTEN = 0.1
 
 LARGER = 10.0
-"""An outcome that no run has shown is taken to be at most this many times the largest one seen."""
+"""An outcome that no run has shown is assumed to be at most this many times the largest seen."""
 MIN_FOR_SHAPE = 4
 MIN_FOR_SKEW = 8
 MAX_FOR_SHAPE = 5_000
@@ -69,7 +71,7 @@ class Tail(NamedTuple):
     label: str
     median: float
     reach: float
-    """From the median to the farthest value."""
+    """The distance from the median to the farthest value."""
     skew: float
     """Positive if this is the longer side."""
 
@@ -87,7 +89,7 @@ class Tails:
         self._longest = cache(self._find_longest)
 
     def caution(self, evidence: Evidence) -> Caution | None:
-        """Return what was seen that could overturn a claim, if anything."""
+        """Return a caution about observed values that could overturn a claim, if there are any."""
         if _all_pairs_agree(evidence):
             return self._mostly_zero(evidence)
         first, second = evidence.labels
@@ -97,42 +99,51 @@ class Tails:
             moves += [(first, second, side), (second, first, -side)]
         share = unseen_share(evidence.n, evidence.alpha)
         least = evidence.room / share / self._scale
-        found = (self.against(*move, least) for move in moves)
-        seen = self._two_groups(evidence, least) or next(filter(None, found), None)
+        tail_cautions = (self.against(*move, least) for move in moves)
+        seen = self._two_groups(evidence, least) or next(filter(None, tail_cautions), None)
         return seen or self._mostly_zero(evidence)
 
     def _mostly_zero(self, evidence: Evidence) -> Caution | None:
-        """Name a point that is nearly always 0, if its rival shows that other values come by chance."""
+        """Name a point that is nearly always 0, if its rival shows that other values can occur."""
         least = evidence.room / unseen_share(evidence.n, evidence.alpha) / self._scale
         for label, other in (evidence.labels, evidence.labels[::-1]):
-            own = self._points[label]
-            theirs = self._points[other]
-            n_zero = np.count_nonzero(theirs == 0)
-            largest = np.abs(theirs).max()
-            is_seldom = np.mean(own == 0) >= MOSTLY and abs(own.mean()) < abs(theirs.mean())
-            is_often = n_zero >= max(2, OFTEN * len(theirs))
+            values = self._points[label]
+            other_values = self._points[other]
+            n_zero = np.count_nonzero(other_values == 0)
+            largest = np.abs(other_values).max()
+            is_seldom = np.mean(values == 0) >= MOSTLY and abs(values.mean()) < abs(
+                other_values.mean()
+            )
+            is_often = n_zero >= max(2, OFTEN * len(other_values))
             if evidence.margin is None and is_seldom and is_often and least < LARGER * largest:
-                how = "nearly always" if own.any() else "always"
+                how = "nearly always" if values.any() else "always"
                 return Caution(
-                    f"{label} is {how} 0, and {other} is 0 in {n_zero:,} of {len(theirs):,} runs",
-                    f". {unseen_outcome(len(own), evidence.alpha)}, and a large one {OVERTURN}",
+                    f"{label} is {how} 0, and {other} is 0 in {n_zero:,} of {len(other_values):,} runs",
+                    f". {unseen_outcome(len(values), evidence.alpha)}, and a large one {OVERTURN}",
                     (label, other),
                 )
         return None
 
     def against(self, label: str, other: str, side: int, least: float) -> Caution | None:
-        """Name a tail that could move one point by `least` more than another, in scaled units."""
-        theirs = self._tail(other, side)
+        """Name a tail that could move the mean of one point relative to another.
+
+        Args:
+            label: The point whose mean could move.
+            other: The point that it is compared with.
+            side: 1 for a tail of high values, and -1 for a tail of low values.
+            least: The distance that the tail must be able to reach, in the units of `scaled`.
+        """
+        other_tail = self._tail(other, side)
         for tail, reach in self._seen(label, other, side):
             # A similar tail at the other point would move that point's mean the same way.
-            is_alike = theirs.skew > min(SKEWED, ALIKE * tail.skew)
-            shared = theirs.reach * SHARED if is_alike else 0.0
+            is_alike = other_tail.skew > min(SKEWED, ALIKE * tail.skew)
+            shared = other_tail.reach * SHARED if is_alike else 0.0
             if REACH * (reach - shared) > max(least, 0.0):
                 end = plain((tail.median + side * tail.reach) * self._scale)
                 if tail.label == label:
-                    way = "up" if side > 0 else "down"
+                    direction = "up" if side > 0 else "down"
                     return Caution(
-                        f"a few runs of {label} go far {way}",
+                        f"a few runs of {label} go far {direction}",
                         f", to {end}. More of those {OVERTURN}",
                         (label,),
                     )
@@ -150,16 +161,16 @@ class Tails:
     def _seen(self, label: str, other: str, side: int) -> Iterator[tuple[Tail, float]]:
         """Yield the long tails that a point has or may have, each with its reach at that point.
 
-        A tail at a third point counts too, since it shows what the model can do in rare runs.
+        A tail at a third point counts too, since it shows the model's behaviour in rare runs.
         """
-        own = self._tail(label, side)
-        if self._is_long(own) or self._may_be_long(label, other, side):
-            yield own, own.reach
+        point_tail = self._tail(label, side)
+        if self._is_long(point_tail) or self._may_be_long(label, other, side):
+            yield point_tail, point_tail.reach
         for tail in self._longest(side):
             reach = tail.reach
-            if self._is_never_negative and own.median < tail.median:
-                reach *= own.median / tail.median
-            if tail.label not in (label, other) and reach > STRANGE * own.reach:
+            if self._is_never_negative and point_tail.median < tail.median:
+                reach *= point_tail.median / tail.median
+            if tail.label not in (label, other) and reach > STRANGE * point_tail.reach:
                 yield tail, reach
 
     def _new_tail(self, label: str, side: int) -> Tail:
@@ -173,7 +184,9 @@ class Tails:
         return Tail(label, median, float((side * (values - median)).max()), side * skew)
 
     def _find_longest(self, side: int) -> list[Tail]:
-        tails = sorted((self._tail(x, side) for x in self._points), key=lambda t: -t.reach)
+        tails = sorted(
+            (self._tail(label, side) for label in self._points), key=lambda tail: -tail.reach
+        )
         return [tail for tail in tails[:MAX_OTHERS] if self._is_long(tail)]
 
     def _is_long(self, tail: Tail) -> bool:
@@ -190,7 +203,7 @@ class Tails:
         return bool(stats.shapiro(standard[:MAX_FOR_SHAPE]).pvalue < level)
 
     def _may_be_long(self, label: str, other: str, side: int) -> bool:
-        """Return whether weaker signs point to a long tail, where missing it would matter most."""
+        """Return whether weaker evidence suggests a long tail, where missing it matters most."""
         values = side * self._points[label]
         if self._tail(label, side).skew <= 0:
             return False
@@ -204,11 +217,11 @@ class Tails:
         return bool(stats.skewtest(values, alternative="greater").pvalue < SKEW_LEVEL)
 
     def _two_groups(self, evidence: Evidence, least: float) -> Caution | None:
-        """Name a gap between two groups of runs, if no pair has had a run on each side of it yet."""
-        part = evidence.sample
-        if not part.is_paired:
+        """Name a gap between two groups of runs, if no pair has a run on each side of the gap."""
+        observations = evidence.sample
+        if not observations.is_paired:
             return None
-        spread = np.ptp(part.values / self._scale - part.baseline / self._scale)
+        spread = np.ptp(observations.values / self._scale - observations.baseline / self._scale)
         for label in evidence.labels:
             values = self._points[label]
             gap = np.diff(np.sort(values)).max(initial=0.0)
@@ -220,9 +233,9 @@ class Tails:
 
 
 def _all_pairs_agree(evidence: Evidence) -> bool:
-    part = evidence.sample
-    if not part.is_paired or evidence.n < CONVINCING_PAIRS:
+    observations = evidence.sample
+    if not observations.is_paired or evidence.n < CONVINCING_PAIRS:
         return False
-    above = (part.values > part.baseline).any()
-    below = (part.values < part.baseline).any()
+    above = (observations.values > observations.baseline).any()
+    below = (observations.values < observations.baseline).any()
     return not (above and below) if evidence.margin is None else not (above or below)

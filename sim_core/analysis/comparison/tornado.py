@@ -1,4 +1,4 @@
-"""How far each factor moves a result while the others stay: `design=one_at_a_time`."""
+"""How far each factor moves a result while the others stay fixed: `design=one_at_a_time`."""
 
 from __future__ import annotations
 
@@ -67,28 +67,35 @@ def tornados(
     labels = list(column.points)
     rows = [[settings.get(label, {}).get(key) for key in keys] for label in labels]
     starts = [index for index, row in enumerate(rows) if row == rows[0]]
-    n = len(labels) // len(starts)
-    if len(column.finite) < len(labels) or starts != list(range(0, len(labels), n)):
+    n_per_scenario = len(labels) // len(starts)
+    if len(column.finite) < len(labels) or starts != list(range(0, len(labels), n_per_scenario)):
         return
     means = [mean_of(column.finite[label]) for label in labels]
     for start in starts[1:] or [0]:
-        values = [means[start + k] - (means[k] if start else 0.0) for k in range(n)]
+        values = [
+            means[start + index] - (means[index] if start else 0.0)
+            for index in range(n_per_scenario)
+        ]
         swings = []
         for place, key in enumerate(keys):
-            own = [k for k in range(n) if k == 0 or rows[k][place] != rows[0][place]]
-            low = min(own, key=values.__getitem__)
-            high = max(own, key=values.__getitem__)
+            varied_points = [
+                index
+                for index in range(n_per_scenario)
+                if index == 0 or rows[index][place] != rows[0][place]
+            ]
+            low = min(varied_points, key=values.__getitem__)
+            high = max(varied_points, key=values.__getitem__)
             swings.append(
                 Swing(key, values[low], rows[low][place], values[high], rows[high][place])
             )
         swings.sort(key=lambda swing: swing.low - swing.high)
-        scenarios = (labels[k].removeprefix("base_") for k in (start, 0))
+        scenarios = (labels[index].removeprefix("base_") for index in (start, 0))
         subject = "{} of {} minus {}".format(column.metric, *scenarios) if start else column.metric
         if swings[0].high > swings[0].low:
             ends = values.index(swings[0].high), values.index(swings[0].low)
             signs = {labels[start + ends[0]]: 1, labels[start + ends[1]]: -1}
             signs |= {labels[ends[0]]: -1, labels[ends[1]]: 1} if start else {}
-            is_clear = _is_clear(column, signs, column.alpha / n)
+            is_clear = _is_clear(column, signs, column.alpha / n_per_scenario)
             yield Tornado(
                 column.metric,
                 subject,
@@ -108,8 +115,8 @@ def _is_clear(column: Column, signs: Mapping[str, int], level: float) -> bool:
         return _is_clear_without_pairs(column, signs, level)
     _, values = complete_draws([column], list(signs))
     sums = np.array(list(signs.values())) @ values[0]
-    found = difference_of(sums, np.zeros(len(sums)), is_paired=True, is_binary=False)
-    return found.p is None or found.p < level
+    estimate = difference_of(sums, np.zeros(len(sums)), is_paired=True, is_binary=False)
+    return estimate.p is None or estimate.p < level
 
 
 def _is_clear_without_pairs(column: Column, signs: Mapping[str, int], level: float) -> bool:
@@ -117,8 +124,8 @@ def _is_clear_without_pairs(column: Column, signs: Mapping[str, int], level: flo
     from scipy.special import stdtrit
 
     samples = [sign * column.finite[label] for label, sign in signs.items()]
-    n = min(map(len, samples))
-    if n < 2:
+    min_size = min(map(len, samples))
+    if min_size < 2:
         return False
     error = sum(values.var(ddof=1) / len(values) for values in samples) ** 0.5
-    return bool(abs(sum(map(mean_of, samples))) > stdtrit(n - 1, 1 - level / 2) * error)
+    return bool(abs(sum(map(mean_of, samples))) > stdtrit(min_size - 1, 1 - level / 2) * error)

@@ -1,4 +1,4 @@
-"""Two metrics at once: dominated points, the cost of each unit gained, and the best point at each price."""
+"""Two metrics at once: dominated points, the cost per unit gained, and the best point by price."""
 
 from __future__ import annotations
 
@@ -33,17 +33,20 @@ NO_ENDS = (-math.inf, math.inf)
 
 @dataclass(frozen=True)
 class TradeOff:
-    """The points in two metrics. In `options`, both are turned so that less cost and more gain is better."""
+    """The points in two metrics.
+
+    In `options`, both metrics are oriented so that less cost and more gain is better.
+    """
 
     metrics: tuple[str, str]
     """The cost and the effect."""
     signs: tuple[int, int]
-    """What turns the options' numbers back into those of the metrics."""
+    """The signs that convert the options' numbers back into values of the metrics."""
     options: tuple[Option, ...]
     is_priced: bool
     """Whether the user has named the metrics as cost and effect."""
     certainty: dict[str, str | None]
-    """For the first dominated points, words for how sure that is."""
+    """For the first dominated points, words for how certain the dominance is."""
     draws: dict[str, Values] = field(default_factory=dict)
     """With uncertain inputs, each point's values of the two metrics `[2, draws]`."""
     prices: Values | None = None
@@ -59,15 +62,18 @@ class TradeOff:
     """Whether the runs show that one point is better in the cost, and another in the effect."""
 
     def price(self, option: Option) -> tuple[str, str]:
-        """Return an option's cost per unit with the digits that its interval allows, and that interval."""
+        """Return an option's cost per unit, rounded to suit its interval, and that interval."""
         price = option.cost_per_unit or 0.0
         low, high = self.intervals.get(option.label, (price, price))
         if high - low <= 1e-6 * abs(price):
             return plain(option.cost_per_unit), ""
         level = f"{percent(1 - self.alpha)} interval"
         if math.isinf(high):
-            least = f"at least {to_precision(low, low)}, but " if low > 0 else ""
-            return f"about {to_precision(price, price)}", f"{level}: {least}there may be no gain"
+            lower_bound = f"at least {to_precision(low, low)}, but " if low > 0 else ""
+            return (
+                f"about {to_precision(price, price)}",
+                f"{level}: {lower_bound}there may be no gain",
+            )
         below, above = (max(gap, 1e-6 * abs(price)) for gap in (price - low, high - price))
         ends = f"{to_precision(low, below)} to {to_precision(high, above)}"
         return to_precision(price, min(below, above)), f"{level} {ends}"
@@ -83,9 +89,11 @@ class TradeOff:
 
     @property
     def claims(self) -> Iterator[Claim]:
-        """What the trade-off says, in words."""
+        """The claims about the trade-off."""
         cost, effect = self.metrics
-        dominated = [(o.label, o.dominated_by) for o in self.options if o.dominated_by]
+        dominated = [
+            (option.label, option.dominated_by) for option in self.options if option.dominated_by
+        ]
         places: dict[tuple[float, float], list[Option]] = {}
         for option in (option for option in self.options if option.is_on_frontier):
             places.setdefault((option.cost, option.gain), []).append(option)
@@ -103,10 +111,10 @@ class TradeOff:
             more = f"; and {len(priced) - MAX_STEPS} more steps" if priced[MAX_STEPS:] else ""
             named = tuple(option.label for tied in shown for option in tied)
             yield Claim(f"each unit of {effect} {how} costs {'; then '.join(steps)}{more}", named)
-        left = [option for option in self.options if not option.dominated_by]
+        undominated = [option for option in self.options if not option.dominated_by]
         trading = []
         if not self.is_priced and len(self.options) > 2 and self.is_shown:
-            labels = [option.label for option in left]
+            labels = [option.label for option in undominated]
             trading = [Claim(f"{some(labels)} trade {cost} against {effect}", first_few(labels))]
         # Among many dominated points, the first two are an arbitrary choice and must not lead.
         has_many_dominated = len(dominated) > MAX_DOMINATED
@@ -114,7 +122,7 @@ class TradeOff:
         if has_many_dominated and trading:
             yield from trading
         elif has_many_dominated and first and not self.is_priced:
-            labels = [option.label for option in left]
+            labels = [option.label for option in undominated]
             yield Claim(
                 f"on average, every point except {some(labels)} is dominated in {cost} and {effect}",
                 first_few(labels),
@@ -129,9 +137,11 @@ class TradeOff:
         if rest:
             words = "also dominated" if first else "dominated"
             yield Claim(f"{words} on average: {some(rest)}", first_few(rest))
-        bent = [option.label for option in left if not option.is_on_frontier]
-        if self.is_priced and bent:
-            yield Claim(f"at no price is the best on average: {some(bent)}", first_few(bent))
+        off_frontier = [option.label for option in undominated if not option.is_on_frontier]
+        if self.is_priced and off_frontier:
+            yield Claim(
+                f"at no price is the best on average: {some(off_frontier)}", first_few(off_frontier)
+            )
         if not has_many_dominated:
             yield from trading
 
@@ -167,48 +177,66 @@ class TradeOff:
 def tradeoff_of(
     cost: Column, effect: Column, *, has_draws: bool, prices: Sequence[float] | None
 ) -> TradeOff | None:
-    """Return the trade-off of two metrics with a direction. `prices` is None unless they are priced."""
+    """Return the trade-off of two metrics that have a direction.
+
+    Args:
+        cost: The metric that counts as the cost.
+        effect: The metric that counts as the effect.
+        has_draws: Whether the runs are draws of uncertain inputs.
+        prices: The prices per unit of the effect, or None if the metrics are not priced. If it is
+            empty, `usual_prices` chooses the prices.
+    """
     signs = -cost.sign, effect.sign
     labels = [label for label in cost.finite if label in effect.finite]
     if len(labels) < 2:
         return None
     keys, values = complete_draws([cost, effect], labels if has_draws else [])
     draws = {label: values[:, index] for index, label in enumerate(labels)} if keys else {}
-    own = {x: list(draws[x]) if draws else [cost.finite[x], effect.finite[x]] for x in labels}
+    samples = {
+        label: list(draws[label]) if draws else [cost.finite[label], effect.finite[label]]
+        for label in labels
+    }
     options = options_of(
-        {x: (signs[0] * mean_of(own[x][0]), signs[1] * mean_of(own[x][1])) for x in labels}
+        {
+            label: (signs[0] * mean_of(samples[label][0]), signs[1] * mean_of(samples[label][1]))
+            for label in labels
+        }
     )
     sizes = [
-        (len(own[x][k]), len(c.points[x])) for x in labels for k, c in enumerate((cost, effect))
+        (len(samples[label][index]), len(column.points[label]))
+        for label in labels
+        for index, column in enumerate((cost, effect))
     ]
     n_used, n_all = min(sizes, key=lambda size: size[0] / size[1])
     certainty = {
-        o.label: _certainty(o.label, o.dominated_by, (cost, effect), draws)
-        for o in [option for option in options if option.dominated_by][:MAX_DOMINATED]
-        if o.dominated_by
+        option.label: _certainty(option.label, option.dominated_by, (cost, effect), draws)
+        for option in [option for option in options if option.dominated_by][:MAX_DOMINATED]
+        if option.dominated_by
     }
     metrics = cost.metric, effect.metric
-    found = TradeOff(metrics, signs, tuple(options), prices is not None, certainty, draws)
-    found = replace(
-        found,
+    tradeoff = TradeOff(metrics, signs, tuple(options), prices is not None, certainty, draws)
+    tradeoff = replace(
+        tradeoff,
         cautions=cost.timing_cautions(*labels) or effect.timing_cautions(*labels),
         is_shown=_ends_differ(options, (cost, effect)),
     )
     if n_used < n_all:
-        what = "draws" if draws else "runs of a point"
-        gist = f"{n_all - n_used:,} of {n_all:,} {what} lack a value and are left out"
-        found = replace(found, cautions=(Caution(gist, ", which may change this"), *found.cautions))
+        unit = "draws" if draws else "runs of a point"
+        gist = f"{n_all - n_used:,} of {n_all:,} {unit} lack a value and are left out"
+        tradeoff = replace(
+            tradeoff, cautions=(Caution(gist, ", which may change this"), *tradeoff.cautions)
+        )
     if prices is not None:
         intervals = dict(_price_intervals(options, cost, effect, draws))
-        found = replace(found, intervals=intervals, alpha=cost.alpha)
+        tradeoff = replace(tradeoff, intervals=intervals, alpha=cost.alpha)
     if prices is None or not keys:
-        return found
+        return tradeoff
     costs = signs[0] * values[0]
     gains = signs[1] * values[1]
     grid = np.array(sorted(prices), np.float64) if prices else usual_prices(options, costs, gains)
     chances, information = by_price(costs, gains, grid)
     by_label = dict(zip(labels, chances, strict=True))
-    return replace(found, prices=grid, chances=by_label, information=information)
+    return replace(tradeoff, prices=grid, chances=by_label, information=information)
 
 
 def _price_intervals(
@@ -216,12 +244,20 @@ def _price_intervals(
 ) -> Iterator[tuple[str, tuple[float, float]]]:
     """Yield the interval of each step along the frontier."""
     signs = np.array([[-cost.sign], [effect.sign]])
-    places = {(o.cost, o.gain): o.label for o in reversed(options) if o.is_on_frontier}
+    places = {
+        (option.cost, option.gain): option.label
+        for option in reversed(options)
+        if option.is_on_frontier
+    }
     for before, after in pairwise(places[place] for place in sorted(places)):
         keys, values = zip(
-            *(complete_draws([cost, effect], [x]) for x in (after, before)), strict=True
+            *(complete_draws([cost, effect], [label]) for label in (after, before)), strict=True
         )
-        samples = [draws[after], draws[before]] if draws else [own[:, 0] for own in values]
+        samples = (
+            [draws[after], draws[before]]
+            if draws
+            else [point_values[:, 0] for point_values in values]
+        )
         is_paired = bool(draws) or keys[0] == keys[1]
         ends = price_interval(
             signs * samples[0], signs * samples[1], cost.alpha, is_paired=is_paired
@@ -241,9 +277,9 @@ def _certainty(
     differing = 0
     undecided = []
     for column in columns:
-        found = column.evidence(winner, label).found
-        differing += bool(found.difference)
-        if found.difference and not _differ_clearly(column, winner, label):
+        estimate = column.evidence(winner, label).found
+        differing += bool(estimate.difference)
+        if estimate.difference and not _differ_clearly(column, winner, label):
             undecided.append(column.metric)
     if not undecided:
         return ""
@@ -252,11 +288,15 @@ def _certainty(
 
 def _ends_differ(options: Sequence[Option], columns: Sequence[Column]) -> bool:
     """Return whether the cheapest and the most effective point clearly differ in both metrics."""
-    left = sorted((each for each in options if not each.dominated_by), key=lambda each: each.cost)
-    return len(left) > 1 and all(_differ_clearly(c, left[0].label, left[-1].label) for c in columns)
+    undominated = sorted(
+        (option for option in options if not option.dominated_by), key=lambda option: option.cost
+    )
+    return len(undominated) > 1 and all(
+        _differ_clearly(column, undominated[0].label, undominated[-1].label) for column in columns
+    )
 
 
 def _differ_clearly(column: Column, label: str, other: str) -> bool:
-    found = column.evidence(label, other).found
-    is_shown = found.p is not None and found.p < column.alpha / len(column.points)
-    return bool(found.difference) and (is_shown or column.are_facts(label, other))
+    estimate = column.evidence(label, other).found
+    is_shown = estimate.p is not None and estimate.p < column.alpha / len(column.points)
+    return bool(estimate.difference) and (is_shown or column.are_facts(label, other))

@@ -1,6 +1,6 @@
-"""The verdicts, the rule that gives one from a test, and the replicates that an open one needs.
+"""The verdicts, the rule that derives them from a test, and the replicates needed to decide.
 
-A difference is held against two limits. It is a finding if its adjusted p-value is below alpha. It
+A difference is compared with two limits. It is a finding if its adjusted p-value is below alpha. It
 is `no difference shown` only if its whole interval lies within the `SmallestEffect`. Everything in
 between is `too few replicates`, because a large p-value does not show that two points are the same.
 
@@ -37,9 +37,7 @@ class Verdict(StrEnum):
     TOO_FEW = "too few replicates"
     """A relevant difference is neither detected nor ruled out."""
     INCOMPLETE = "too many missing runs"
-    """The runs with a value give a verdict, but missing runs, or runs that end early, could
-    overturn it.
-    """
+    """The runs with a value give a verdict, but missing or shortened runs could overturn it."""
     UNTESTED = "not tested"
     """The points differ, but all replicates of each are identical in every metric."""
     UNCERTAIN = "uncertain"
@@ -52,7 +50,7 @@ MIN_MEAN = 0.2
 """Floor on the baseline's mean when computing a relative effect for a metric from 0 to 1."""
 FINDINGS = frozenset([Verdict.BETTER, Verdict.WORSE, Verdict.HIGHER, Verdict.LOWER])
 EXPLAINED = frozenset([Verdict.INCOMPLETE, Verdict.UNTESTED, Verdict.UNDEFINED])
-"""The verdicts whose caution is their reason. Their sentences give it as such, and not as a caution."""
+"""The verdicts whose caution is their reason. Their sentences state it as the reason."""
 
 
 @dataclass(frozen=True)
@@ -76,8 +74,15 @@ class SmallestEffect:
     ) -> float | None:
         """Return the absolute size for a metric, or None if it is relative to a baseline of 0.
 
-        Near 1, a share is measured by its distance from 1. So is a metric that only looks like
-        one, because its values lie between 0 and 1 (`is_bounded`).
+        Near 1, a share is measured by its distance from 1. The same applies to a metric that only
+        looks like a share.
+
+        Args:
+            metric: The name of the metric.
+            baseline_mean: The mean that a relative size refers to.
+            is_share: Whether the metric is a share.
+            is_bounded: Whether all observed values lie between 0 and 1, so that the metric looks
+                like a share.
 
         >>> SmallestEffect(absolute={"f1": 0.01}).of("f1", 0.8), SmallestEffect().of("mcc", -0.5)
         (0.01, 0.025)
@@ -106,8 +111,16 @@ def verdict_of(
     """Return the verdict on a difference.
 
     A large p-value does not show that there is no difference. That verdict needs an interval within
-    ± the smallest effect (an equivalence test, Schuirmann 1987). With `is_fact`, the difference is
-    the same in every run, and an ignored seed cannot be the cause.
+    ± the smallest effect (an equivalence test, Schuirmann 1987).
+
+    Args:
+        found: The estimated difference and its test.
+        p_adjusted: The p-value after the adjustment for multiple tests.
+        smallest: The smallest relevant difference, or None if it is unknown.
+        better: The direction in which the metric is better.
+        alpha: The significance level.
+        is_fact: Whether the difference is the same in every run, and an ignored seed cannot be the
+            cause.
     """
     if found.difference is None:
         return Verdict.UNDEFINED
@@ -141,6 +154,12 @@ def needed(found: Difference, smallest: float | None, alpha: float, n_tests: int
     """Return the replicates needed to detect the smallest effect in a family of `n_tests` tests.
 
     Uses alpha / n_tests, the strictest level of Holm's correction.
+
+    Args:
+        found: The estimated difference, which provides the standard deviation.
+        smallest: The smallest relevant difference. If it is None, so is the result.
+        alpha: The family-wise error rate.
+        n_tests: The number of tests in the family.
     """
     if smallest is None or found.sd is None or found.p is None:
         return None
@@ -155,12 +174,20 @@ def needed(found: Difference, smallest: float | None, alpha: float, n_tests: int
 
 
 def to_settle(found: Difference, smallest: float | None, alpha: float, n_tests: int) -> int | None:
-    """Return the replicates to confirm a relevant difference that only Holm's correction holds back."""
+    """Return the replicates needed to confirm a difference that fails only by Holm's correction.
+
+    Args:
+        found: The estimated difference, with its unadjusted p-value.
+        smallest: The smallest relevant difference. The result is None unless the estimated
+            difference exceeds it.
+        alpha: The family-wise error rate.
+        n_tests: The number of tests in the family.
+    """
     size = abs(found.difference or 0.0)
     if not found.sd or found.p is None or found.p >= alpha or size <= (smallest or 0.0):
         return None
-    n = needed(found, size, alpha, n_tests)
-    return n and max(n, found.n + 1)
+    n_needed = needed(found, size, alpha, n_tests)
+    return n_needed and max(n_needed, found.n + 1)
 
 
 def round_up(n: int) -> int:

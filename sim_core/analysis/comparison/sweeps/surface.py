@@ -48,7 +48,7 @@ def spans_powers_of_ten(means: Values, samples: Sequence[Values]) -> bool:
 
 
 def are_apart(samples: Sequence[Values], ratio: float) -> bool:
-    """Return whether all runs are positive, and those of some point are `ratio` times those of another.
+    """Return whether all runs are positive, and one point's runs are `ratio` times another's.
 
     >>> are_apart([np.array([8.0, 15.0]), np.array([53.0, 178.0])], 2.0)
     True

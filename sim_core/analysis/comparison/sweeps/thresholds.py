@@ -37,7 +37,7 @@ NOTHING_LEFT = 0.01
 STRAIGHT = 0.02
 """A curve is straight if all means are within this share of the change from the end-to-end line."""
 HALF = 0.47
-"""The share that counts as half. It is a little less, so that a change of exactly one half is named."""
+"""The share that counts as half. It is below 0.5, so that a change of exactly half is named."""
 NEARLY_HALF = 0.42
 """The share that counts as about half."""
 # For a jump beside a turn: the minimum share of the range, and the minimum number of levels.

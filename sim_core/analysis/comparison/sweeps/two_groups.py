@@ -25,7 +25,7 @@ from quorumlab.sim_core.analysis.events import Values, scale_of
 
 FEWEST_RUNS = 4
 SEPARATED = 0.9
-"""Share of a point's variance that lies between its groups. Two halves of normal values have 0.64."""
+"""The share of a point's variance between its groups. Two halves of normal values have 0.64."""
 CLEAN = 0.8
 """Share of a point's range that the gap must have, if one of its groups has very few runs."""
 WIDE = 0.25
