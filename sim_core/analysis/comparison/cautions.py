@@ -84,7 +84,9 @@ class Evidence:
     found: Difference
     alpha: float
     margin: float | None = None
-    """If set, the claim is that the difference is below it. If not, that the difference is not 0.
+    """If set, the claim is that the difference is smaller than this margin.
+
+    Otherwise, the claim is that the difference is not 0.
     """
 
     @classmethod
