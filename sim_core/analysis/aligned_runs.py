@@ -1,21 +1,22 @@
 """Read the series of runs at common steps or times, so that they can be combined and averaged.
 
-Runs differ in their length, and the events of a discrete-event model happen at other times in each run.
-`AlignedRuns` therefore reads the runs twice. The first pass finds the *grid* of each series: the steps at
-which any run has a value, or the times of a clock. Later passes yield a few runs at a time, with a value
-at each place of that grid. Small experiments are kept in memory, and are read only once.
+Runs differ in length, and the events of a discrete-event model happen at different times in each
+run. `AlignedRuns` therefore reads the runs twice. The first pass finds the *grid* of each series:
+the steps at which any run has a value, or the times of a clock. Later passes yield a few runs at a
+time, with a value at each position of that grid. Small experiments are kept in memory, and are read
+only once.
 
 - **Steps.** A run that stopped early keeps its final value (see `curves.py`). Each series has its own
   grid, so a census of 60 days is not stretched by a log of 3,000 patients. A model may collect every fifth
   step, and once more when it stops. Such an extra step is left out, since only the stopped runs have it.
-- **A clock.** Each value lasts until the next event. For example, a run with the times 0, 2.5, 4 and the
-  queue lengths 1, 3, 2 has the values 1, 1, 3, 2, 2 on the grid 0, 2, 3, 4, 5. A point has values only while
-  all its runs have: from the latest first event, until the first run has used up its steps. Otherwise the
-  mean would be that of the early or the slow runs. A function does not say why its log ends, so its point
-  ends with its last event.
+- **A clock.** Each value lasts until the next event. For example, a run with the times 0, 2.5, 4
+  and the queue lengths 1, 3, 2 has the values 1, 1, 3, 2, 2 on the grid 0, 2, 3, 4, 5. A point has
+  values only while all its runs have values: from the latest first event, until the first run has
+  used up its steps. Otherwise the mean would cover only the early or the slow runs. If the model is
+  a function, the reason why its log ends is unknown, so the point ends with its last event.
 
-Final values are carried before any formula is computed, so that `burnt / step` goes on falling after a
-fire has ended.
+Final values are carried forward before any formula is computed, so that `burnt / step` keeps
+falling after a fire has ended.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ from quorumlab.sim_core.metrics.expressions import LENGTH
 
 Steps = np.typing.NDArray[np.intp]
 MOST_TIMES = 20_000
-"""If a clock has more different times, its grid has this many at even distances."""
+"""If a clock has more distinct times, its grid has this many evenly spaced times."""
 FEWEST_TIMES = 1_000
 TIMES_OF_ALL_POINTS = 2_000_000
 """With many points, the grid has fewer times, down to `FEWEST_TIMES`."""
@@ -52,7 +53,7 @@ class Batch(NamedTuple):
     """`[n_runs, n_steps]` for each series that these runs have."""
     lengths: Values
     ends: Values
-    """With `lengths`, the steps for which a run's final value may stand in."""
+    """A run's final value may fill the steps from its entry in `lengths` to its entry here."""
 
     @property
     def label(self) -> str:
@@ -93,9 +94,9 @@ class AlignedRuns:
             self._points.setdefault(run.label, []).append(run)
         self.clock = clock
         self.does_clock_fall = False
-        """Whether the clock goes back within some run. It is then no clock."""
+        """Whether the clock decreases within some run, which makes it invalid as a clock."""
         self.of_other_length: set[str] = set()
-        """The series that end in another row than the clock, in some run that has both."""
+        """The series that end in a different row than the clock, in a run that has both."""
         self.is_carried: set[str] = set()
         """The series in which `values` has carried a final value forward."""
         self.has_all_times = True
@@ -103,9 +104,9 @@ class AlignedRuns:
         self.n_with_events = 0
         """The number of runs whose clock has a value."""
         self.is_cut = False
-        """Whether some point lacks values at times at which only some of its runs have them."""
+        """Whether a point omits times at which only some of its runs have values."""
         self._collected: dict[str, dict[str, Flags]] = {}
-        """By series and label, whether a run has a value at each step that is not its final one."""
+        """By series and label, the steps at which some run has a value other than its last."""
         self._lasts: dict[str, dict[str, int]] = {}
         """By series and label, the last step with a value."""
         self._spans: dict[str, _Span] = {}
@@ -127,9 +128,9 @@ class AlignedRuns:
     def _read(self, labels: Collection[str]) -> Iterator[Batch]:
         groups = [runs for label, runs in self._points.items() if label in labels]
         parts = runs_in_frames(self._steps_of, groups, self._names.intersection)
-        for label, of_point in groupby(parts, lambda part: part.records[0].label):
+        for label, point_parts in groupby(parts, lambda part: part.records[0].label):
             unread = {run.run_id: run for run in self._points[label] if _has_stopped(run)}
-            for part in of_point:
+            for part in point_parts:
                 series = {name: values_of_runs(part, name, self._meanings) for name in part.columns}
                 yield Batch(part.records, series, part.lengths, part.ends)
                 for run in part.records:
@@ -148,8 +149,8 @@ class AlignedRuns:
             lasts[batch.label] = max(lasts.get(batch.label, -1), int(n_rows[name].max()) - 1)
         if self.clock is not None and self.clock in batch.series:
             self._survey_times(batch, batch.series[self.clock])
-            for name, own in n_rows.items():
-                if ((own > 0) & (own != n_rows[self.clock])).any():
+            for name, series_rows in n_rows.items():
+                if ((series_rows > 0) & (series_rows != n_rows[self.clock])).any():
                     self.of_other_length.add(name)
 
     def _survey_times(self, batch: Batch, times: Values) -> None:
@@ -170,11 +171,11 @@ class AlignedRuns:
         span.end_of_steps = lasts.min(where=is_used_up, initial=span.end_of_steps)
 
     def has_steps(self, name: str) -> bool:
-        """Return whether a series has a value after the first step. A single number is stored there."""
+        """Return whether a series has a value after the first step, where scalars are stored."""
         return any(last > 0 for last in self._lasts.get(name, {}).values())
 
     def _steps(self, name: str, labels: Iterable[str]) -> Steps:
-        """Return the steps at which some points have collected a series, and their last ones."""
+        """Return the steps at which the points collected a series, including their last steps."""
         collected = self._collected.get(name, {})
         labels = [label for label in labels if label in collected]
         flags = reduce(_either, map(collected.__getitem__, labels), np.zeros(0, dtype=bool))
@@ -182,7 +183,10 @@ class AlignedRuns:
         return np.union1d(np.flatnonzero(flags), lasts[lasts >= 0])
 
     def grid(self, names: Collection[str]) -> Values:
-        """Return the steps at which all of some series have a value in some point, or the clock's times."""
+        """Return the steps at which each named series has a value in some point.
+
+        With a clock, return the clock's times instead.
+        """
         if self.clock is None:
             steps = reduce(np.intersect1d, (self._steps(name, self._points) for name in names))
             return np.union1d(steps, steps[before_gaps(steps)] + 1).astype(np.float64)
@@ -200,17 +204,20 @@ class AlignedRuns:
 
     def values(self, batch: Batch, name: str, grid: Values) -> Values:
         """Return a series on a grid, as `[n_runs, len(grid)]`. A run that lacks the series has NaN."""
-        found = np.full((len(batch.records), len(grid)), np.nan)
+        aligned = np.full((len(batch.records), len(grid)), np.nan)
         if name not in batch.series:
-            return found
+            return aligned
         if self.clock is None:
-            self._fill_steps(found, batch, name, grid.astype(np.intp))
+            self._fill_steps(aligned, batch, name, grid.astype(np.intp))
         elif self.clock in batch.series:
-            self._fill_times(found, batch, name, grid)
-        return found
+            self._fill_times(aligned, batch, name, grid)
+        return aligned
 
     def alone(self, run: Batch, names: Collection[str]) -> tuple[Values, dict[str, Values]]:
-        """Return the steps or times of a single run, and some series there. Nothing is carried beyond its end."""
+        """Return the steps or times of a single run, and the values of the named series there.
+
+        No value is carried beyond the end of the run.
+        """
         needed = [*names, *filter(None, [self.clock])]
         if any(name not in run.series for name in needed):
             return np.empty(0), {name: np.empty((1, 0)) for name in names}
@@ -221,15 +228,16 @@ class AlignedRuns:
         grid = np.unique(times[np.isfinite(times)])
         return grid, {name: _latest(times, run.series[name][0], grid)[np.newaxis] for name in names}
 
-    def _fill_steps(self, found: Values, batch: Batch, name: str, steps: Steps) -> None:
+    def _fill_steps(self, aligned: Values, batch: Batch, name: str, steps: Steps) -> None:
         values = batch.series[name]
         n_stored = np.searchsorted(steps, values.shape[1])
-        found[:, :n_stored] = values[:, steps[:n_stored]]
-        own = self._steps(name, [batch.label])
-        is_collected = np.isin(steps, own) | (steps > own.max(initial=-1))
-        found[:, ~is_collected] = np.nan
-        final, first = (each[:, np.newaxis] for each in final_values(values, batch.lengths))
-        # A model that collects rarely may have changed since, or have stopped before it collected.
+        aligned[:, :n_stored] = values[:, steps[:n_stored]]
+        point_steps = self._steps(name, [batch.label])
+        is_collected = np.isin(steps, point_steps) | (steps > point_steps.max(initial=-1))
+        aligned[:, ~is_collected] = np.nan
+        final, first = (array[:, np.newaxis] for array in final_values(values, batch.lengths))
+        # If a model collects rarely, its state may have changed since the last collection, or the
+        # run may have stopped before the first one.
         results = np.array([[run.metrics.get(name)] for run in batch.records], dtype=float)
         is_later = (_n_rows(values) < batch.lengths)[:, np.newaxis] & ~np.isnan(results)
         final = np.where(is_later, results, final)
@@ -238,19 +246,21 @@ class AlignedRuns:
         stands_in &= ~np.isnan(final)
         if stands_in.any():
             self.is_carried.add(name)
-            np.copyto(found, final, where=stands_in)
+            np.copyto(aligned, final, where=stands_in)
 
-    def _fill_times(self, found: Values, batch: Batch, name: str, grid: Values) -> None:
+    def _fill_times(self, aligned: Values, batch: Batch, name: str, grid: Values) -> None:
         assert self.clock is not None
         runs = zip(batch.series[self.clock], batch.series[name], strict=True)
         for row, (times, values) in enumerate(runs):
-            found[row] = _latest(times, values, grid)
+            aligned[row] = _latest(times, values, grid)
         span = self._spans[batch.label]
         has_steps = batch.records[0].horizon > 1
-        found[:, grid > (span.end_of_steps if has_steps else span.last_event)] = np.nan
+        aligned[:, grid > (span.end_of_steps if has_steps else span.last_event)] = np.nan
         is_early = grid < span.begin
-        self.is_cut |= span.end_of_steps < span.last_event or not np.isnan(found[:, is_early]).all()
-        found[:, is_early] = np.nan
+        self.is_cut |= (
+            span.end_of_steps < span.last_event or not np.isnan(aligned[:, is_early]).all()
+        )
+        aligned[:, is_early] = np.nan
 
 
 def _latest(times: Values, values: Values, grid: Values) -> Values:
@@ -267,16 +277,17 @@ def _has_stopped(run: RunRecord) -> bool:
 
 
 def _without_steps(runs: Sequence[RunRecord], names: Iterable[str]) -> Batch:
-    """Return runs that stopped before their model collected anything. They have only their results."""
+    """Return a batch of runs that stopped before collecting anything, and only have results."""
     series = {name: np.full((len(runs), 1), np.nan) for name in names}
     lengths, ends = np.array([(run.details[LENGTH], run.steps) for run in runs], dtype=float).T
     return Batch(runs, series, lengths, ends)
 
 
 def before_gaps(steps: Values | Steps) -> Steps:
-    """Return the index of each step after which a regular series pauses, so that its curve is broken.
+    """Return the index of each step that precedes a gap in a regular series.
 
-    The distances of a sparse series are no gaps, or its single values could not be seen.
+    The curve is interrupted at each gap. The intervals of a sparse series do not count as gaps,
+    because its isolated values would then be invisible.
 
     >>> before_gaps(np.array([0, 1, 2, 7, 8])).tolist(), before_gaps(np.array([0, 1, 2, 10, 20])).tolist()
     ([2], [])
@@ -287,7 +298,7 @@ def before_gaps(steps: Values | Steps) -> Steps:
 
 
 def with_values(values: Values, grid: Values) -> Steps:
-    """Return the places of a curve that have a value, and one place in each gap of the curve."""
+    """Return the indices at which a curve has a value, plus one index in each gap."""
     places = np.flatnonzero(~np.isnan(values))
     if len(places) == len(values):
         return places

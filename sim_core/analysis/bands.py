@@ -21,7 +21,7 @@ Curves = Mapping[tuple[int, int], Values]
 
 
 class DifferenceBand(NamedTuple):
-    """The mean difference of two points at each step, with a band that holds for all steps at once."""
+    """The mean difference of two points at each step, with a simultaneous confidence band."""
 
     n: int
     mean: Values
@@ -31,36 +31,36 @@ class DifferenceBand(NamedTuple):
 
 @dataclass(frozen=True)
 class Bands:
-    """One series at some points."""
+    """The percentiles and differences of one series at several points."""
 
     metric: str
     grid: Spans
-    """Each run is averaged over these spans first. Unless the series is long, they are single steps."""
+    """The spans over which each run is averaged first: single steps, unless the series is long."""
     percentiles: dict[str, Values]
-    """By point, `LEVELS` of its runs `[5, steps]`."""
+    """For each point, the percentiles `LEVELS` of its runs, as `[5, steps]`."""
     baseline: str
     differences: dict[str, DifferenceBand]
-    """By point, for those that share their seeds with the baseline."""
+    """The difference from the baseline, for each point that shares its seeds with the baseline."""
     time: TimeConfig
 
     @property
     def steps(self) -> Values:
-        """The step at which each value stands."""
+        """The step at which each value is plotted."""
         return self.grid.middles.astype(np.float64)
 
     @property
     def unit(self) -> str:
-        """What each value is of."""
+        """The period that each value covers: the unit of time, or `span`."""
         return self.time.unit if self.grid.width == 1 else "span"
 
     def spans(self, label: str) -> Iterator[tuple[str, int, int]]:
-        """Yield `lower` or `higher`, and the first and last step, where a band leaves out 0."""
+        """Yield `lower` or `higher`, and the first and last step, wherever a band excludes 0."""
         band = self.differences[label]
         sides = np.where(band.low > 0, "higher", np.where(band.high < 0, "lower", ""))
         firsts = self.grid.firsts.tolist()
         lasts = self.grid.lasts.tolist()
-        for side, own in groupby(range(len(sides)), sides.item):
-            places = list(own)
+        for side, side_places in groupby(range(len(sides)), sides.item):
+            places = list(side_places)
             if side:
                 yield side, firsts[places[0]], lasts[places[-1]]
 
@@ -74,32 +74,43 @@ def bands_of(
     alpha: float,
     time: TimeConfig,
 ) -> Bands:
-    """Return the bands of a series. A step at which a run has no value has none.
+    """Return the bands of a series.
 
-    `points` has all runs, and `independent` one curve for each seed or draw.
+    Percentiles ignore missing values. A difference is NaN at steps where any pair lacks a value.
+
+    Args:
+        metric: The name of the series.
+        grid: The spans over which the curves have been averaged.
+        points: The curves of all runs, by point.
+        independent: One curve for each seed or draw, by point.
+        baseline: The label of the point that the other points are compared with.
+        alpha: The significance level of the difference bands.
+        time: The experiment's time settings.
     """
     percentiles = {}
     differences = {}
-    base = independent.get(baseline, {})
+    baseline_curves = independent.get(baseline, {})
     for label, runs in points.items():
         values = np.array(list(runs.values()))
         percentiles[label] = np.full((len(LEVELS), values.shape[1]), np.nan)
         has_any = ~np.isnan(values).all(axis=0)
         filled = values[:, has_any]
-        found = np.nanpercentile(filled, LEVELS, axis=0)
-        percentiles[label][:, has_any] = found
-        own = independent[label] if label != baseline else {}
-        pairs = [own[key] - base[key] for key in own if key in base]
+        point_percentiles = np.nanpercentile(filled, LEVELS, axis=0)
+        percentiles[label][:, has_any] = point_percentiles
+        curves = independent[label] if label != baseline else {}
+        pairs = [curves[key] - baseline_curves[key] for key in curves if key in baseline_curves]
         if len(pairs) >= FEWEST_PAIRS and (band := _difference(pairs, alpha)):
             differences[label] = band
     return Bands(metric, grid, percentiles, baseline, differences, time)
 
 
 def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:
-    gaps = np.array(pairs)
-    is_whole = ~np.isnan(gaps).any(axis=0)
-    if not is_whole.any():
+    differences = np.array(pairs)
+    is_complete = ~np.isnan(differences).any(axis=0)
+    if not is_complete.any():
         return None
-    mean, half = np.full((2, gaps.shape[1]), np.nan)
-    mean[is_whole], half[is_whole] = simultaneous_band(gaps[:, is_whole], alpha)
-    return DifferenceBand(len(gaps), mean, mean - half, mean + half)
+    mean, half_width = np.full((2, differences.shape[1]), np.nan)
+    mean[is_complete], half_width[is_complete] = simultaneous_band(
+        differences[:, is_complete], alpha
+    )
+    return DifferenceBand(len(differences), mean, mean - half_width, mean + half_width)

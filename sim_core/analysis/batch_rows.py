@@ -18,9 +18,9 @@ OF_A_TABLE = ("replicate", "step", "agent_type")
 
 
 def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
-    """Yield a row for each finished run and agent: at the last step, or as `collect.every` says.
+    """Yield a row for each finished run and agent, at the last step or as set by `collect.every`.
 
-    A run that has collected nothing gives its metrics and categories.
+    For a run that has collected nothing, the row holds the run's metrics and categories.
 
     Raises:
         UserError: a model has collected several times in a step, and only some collections are kept.
@@ -35,27 +35,34 @@ def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tupl
     for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
         if run.state != State.FINISHED:
             continue
-        of_model = model.of(run)
-        of_agents = agents.of(run)
+        model_rows = model.of(run)
+        agent_rows = agents.of(run)
         settings = _settings(run)
-        steps = sorted({*of_model, *of_agents}) or [run.steps]
-        metrics = {} if of_model or of_agents else _results(run, settings)
+        steps = sorted({*model_rows, *agent_rows}) or [run.steps]
+        metrics = {} if model_rows or agent_rows else _results(run, settings)
         every = run.config.get("collect", {}).get("every") or 0
-        last = max(of_agents, default=0)
-        if every > 1 and any(step < last and step not in of_agents for step in of_model):
+        last = max(agent_rows, default=0)
+        if every > 1 and any(step < last and step not in agent_rows for step in model_rows):
             raise UserError(
                 "the model's table and the agents' table have kept different steps, so their rows "
                 "cannot be joined. Use collect.every=1"
             )
         for step in steps if every > 0 else steps[-1:]:
             row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
-            row |= of_model[step][-1] if step in of_model else metrics
-            for agent in of_agents.get(step) or [{}]:
-                yield run, row | {"AgentID" if k == "agent" else k: v for k, v in agent.items()}
+            row |= model_rows[step][-1] if step in model_rows else metrics
+            for agent in agent_rows.get(step) or [{}]:
+                yield (
+                    run,
+                    row
+                    | {
+                        "AgentID" if column == "agent" else column: value
+                        for column, value in agent.items()
+                    },
+                )
 
 
 def _results(run: RunRecord, settings: Row) -> Row:
-    """Return the metrics, and then the categories whose names are free."""
+    """Return the metrics, followed by the categories whose names are not already in use."""
     taken = {"RunId", "iteration", "Step", *settings, *run.metrics}
     categories = {name: value for name, value in categories_of(run).items() if name not in taken}
     return {**run.metrics, **categories}
@@ -63,7 +70,8 @@ def _results(run: RunRecord, settings: Row) -> Row:
 
 def _settings(run: RunRecord) -> Row:
     varied = {
-        k.removeprefix("parameters."): v for k, v in {**run.point, **(run.drawn or {})}.items()
+        key.removeprefix("parameters."): value
+        for key, value in {**run.point, **(run.drawn or {})}.items()
     }
     seed = run.config.get("seed_parameter") or "seed"
     return {**run.config.get("parameters", {}), **varied, seed: run.model_seed}
@@ -79,10 +87,14 @@ class _Collections:
 
     def of(self, run: RunRecord) -> dict[float, list[Row]]:
         """Return the rows of a run by step."""
-        found = defaultdict(list)
+        rows_by_step = defaultdict(list)
         if self._tables and (part := self._parts.get(id(run))):
             for row in self._tables.read(part).to_pylist():
-                found[row["step"]].append(
-                    {k.removeprefix("metrics."): v for k, v in row.items() if k not in OF_A_TABLE}
+                rows_by_step[row["step"]].append(
+                    {
+                        column.removeprefix("metrics."): value
+                        for column, value in row.items()
+                        if column not in OF_A_TABLE
+                    }
                 )
-        return found
+        return rows_by_step

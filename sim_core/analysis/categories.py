@@ -1,21 +1,23 @@
 """Turn the categories that runs end with into shares, which can be averaged and tested.
 
-A *category* is a string or an enum among the results of a run, such as `{"state": "consensus"}`. The run's
-details hold it. Its *share* `state=consensus` is an expression: 1 in a run that has ended with that value,
-and 0 in any other. So its mean over the runs of a point is the share of those runs. Like every expression,
-it is computed when it is named or chosen as an outcome, and is never stored.
+A *category* is a string or an enum among the results of a run, such as `{"state": "consensus"}`. It
+is stored in the run's details. The *share* `state=consensus` is an expression: 1 in a run that
+ended with that value, and 0 in any other run. Its mean over a point's runs is therefore the
+proportion of runs with that value. Like every expression, a share is computed when it is named or
+chosen as an outcome, and is never stored.
 
-Every category gets a column in the table of runs. But `share_outcomes` leaves out those that are no results:
+Every category gets a column in the table of runs. However, `share_outcomes` skips the categories
+that are not results:
 
     the same in all runs                     a version, or "ok"
     equal to a setting in every run          the name of the policy
     different in nearly every run            a path, or the time of day
 
-A member of an `IntEnum` is stored both as a category and as a number, since releases up to 0.6.0 stored the
-number. The mean of such `codes` says nothing, so they are no outcomes.
+A member of an `IntEnum` is stored both as a category and as a number, since releases up to 0.6.0
+stored the number. The mean of such `codes` is meaningless, so they are not outcomes.
 
-Experiments can reuse runs of those releases, which have the code alone, or a warning that the string was not
-kept. The shares of such a run are missing, and not 0.
+Experiments can reuse runs from those releases. Such a run has only the code, or a warning that the
+string was not kept. Its shares are missing rather than 0.
 """
 
 from __future__ import annotations
@@ -34,7 +36,7 @@ from quorumlab.sim_core.text.messages import listed
 MAX_VALUES = 12
 """A category with more values gets no outcomes. Its shares can still be named."""
 NEARLY_EVERY_RUN = 0.75
-"""A category identifies the runs if it has more values than this share of their number."""
+"""A category is an identifier if its number of values exceeds this fraction of the runs."""
 NO_CATEGORIES: Mapping[str, str] = {}
 
 
@@ -50,7 +52,7 @@ def category_names(runs: Iterable[RunRecord]) -> list[str]:
 
 
 def codes(runs: Iterable[RunRecord]) -> set[str]:
-    """Return the metrics that are only the number of an enum's member."""
+    """Return the metrics that only hold the numeric value of an enum member."""
     names = {
         name
         for run in runs
@@ -69,7 +71,7 @@ def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
         is_unique = len(values) > MAX_VALUES or _identifies_runs(runs, name, len(values))
         if is_constant or is_unique or _repeats_setting(runs, name):
             continue
-        # Of two shares that add up to 1, the second says nothing new.
+        # If two shares add up to 1, the second is redundant.
         for value in values[:1] if is_in_all and len(values) == 2 else values:
             share = f"{name}={value}"
             words = f"the share of runs that end with {share}"
@@ -83,7 +85,7 @@ def shares_of_category(runs: Iterable[RunRecord], name: str) -> list[str]:
 
 
 def _values_of(runs: Iterable[RunRecord], name: str) -> list[str]:
-    """Return the values of a category in order of first appearance, and at most one too many."""
+    """Return up to `MAX_VALUES + 1` values of a category, in order of first appearance."""
     values: dict[str, None] = {}
     for categories in map(categories_of, runs):
         if name in categories:
@@ -94,7 +96,10 @@ def _values_of(runs: Iterable[RunRecord], name: str) -> list[str]:
 
 
 def _identifies_runs(runs: Sequence[RunRecord], name: str, n_values: int) -> bool:
-    """Return whether hardly any value recurs with another seed, or in another run if all have one seed."""
+    """Return whether a category's values rarely recur with another seed.
+
+    If all runs have the same seed, return whether the values rarely recur in another run.
+    """
     if all(run.pairing == runs[0].pairing for run in runs):
         return n_values > NEARLY_EVERY_RUN * len(runs)
     cases = set()
@@ -106,7 +111,10 @@ def _identifies_runs(runs: Sequence[RunRecord], name: str, n_values: int) -> boo
 
 
 def _repeats_setting(runs: Iterable[RunRecord], name: str) -> bool:
-    """Return whether one setting equals a category in every run. An enum's name may be in capitals."""
+    """Return whether one setting equals a category in every run.
+
+    Case is ignored, because the name of an enum member may be in capitals.
+    """
     keys: set[str] | None = None
     for run in runs:
         settings = flatten({"parameters": run.config.get("parameters") or {}})
@@ -122,20 +130,21 @@ def _repeats_setting(runs: Iterable[RunRecord], name: str) -> bool:
 def with_shares(runs: Sequence[RunRecord], names: Collection[str]) -> list[RunRecord]:
     """Return the runs with a metric for each share among `names`.
 
-    A value that no run has gets a warning, and is no error: in a search, later runs may have it.
+    A value that no run has causes a warning rather than an error, because later runs of a search
+    may have that value.
     """
-    candidates = [text for text in names if "=" in text]
+    candidates = [share for share in names if "=" in share]
     shares: dict[str, tuple[str, str]] = {}
     warnings = []
     for name in category_names(runs) if candidates else ():
-        for text in (each for each in candidates if each.startswith(f"{name}=")):
-            value = text.removeprefix(f"{name}=")
+        for share in (candidate for candidate in candidates if candidate.startswith(f"{name}=")):
+            value = share.removeprefix(f"{name}=")
             if any(categories_of(run).get(name) == value for run in runs):
-                shares[text] = name, value
-            elif parse_threshold(text) is None:  # `role==2` compares the code
-                shares[text] = name, value
+                shares[share] = name, value
+            elif parse_threshold(share) is None:  # `role==2` compares the code
+                shares[share] = name, value
                 message = (
-                    f"No run has ended with {text}. {name} is {listed(_values_of(runs, name))}"
+                    f"No run has ended with {share}. {name} is {listed(_values_of(runs, name))}"
                 )
                 warnings.append(Doubt("no-such-category", message))
     if not shares:
@@ -145,25 +154,25 @@ def with_shares(runs: Sequence[RunRecord], names: Collection[str]) -> list[RunRe
     def shares_of(run: RunRecord) -> dict[str, float | None]:
         if not run.metrics:
             return {}
-        return {text: _share(run, name, value, coded) for text, (name, value) in shares.items()}
+        return {share: _share(run, name, value, coded) for share, (name, value) in shares.items()}
 
-    found = with_metrics(runs, shares_of)
-    first = next((place for place, run in enumerate(found) if run.metrics), 0)
-    found[first] = found[first].with_warnings(warnings)
-    return found
+    updated = with_metrics(runs, shares_of)
+    first = next((index for index, run in enumerate(updated) if run.metrics), 0)
+    updated[first] = updated[first].with_warnings(warnings)
+    return updated
 
 
 def _share(run: RunRecord, name: str, value: str, coded: Collection[str]) -> float | None:
-    """Return whether a run has ended with a value, or None if it has not kept its value."""
+    """Return 1 if a run ended with the value, 0 if not, or None if the category was not kept."""
     categories = categories_of(run)
     if name in categories:
         return float(categories[name] == value)
     if name in coded and run.metrics.get(stored_name(name)) is not None:
         return None
-    return None if any(_says_not_kept(each, name) for each in run.caveats.of_model) else 0.0
+    return None if any(_says_not_kept(warning, name) for warning in run.caveats.of_model) else 0.0
 
 
 def _says_not_kept(warning: Doubt | str, name: str) -> bool:
-    if isinstance(warning, str):  # early releases have stored sentences
+    if isinstance(warning, str):  # early releases stored warnings as strings
         return warning.startswith("Not kept") and name in warning
     return warning.code == "not-kept" and (name in warning.subjects or warning.has_more)

@@ -1,8 +1,8 @@
-"""Find out whether the results of runs depend on chance. That decides what a constant value means.
+"""Find out whether results depend on chance, which decides how a constant is interpreted.
 
 Identical replicates do not prove that a model is exact, since it may have ignored its seed. So the
 model must be declared to use no randomness, and its runs must not contradict that.
-`comparison/column.py` explains what follows for verdicts.
+`comparison/column.py` explains the consequences for verdicts.
 
 This is decided when results are read, because it depends on the experiment's settings, and experiments
 with different settings share runs.
@@ -18,25 +18,29 @@ from quorumlab.sim_core.runs.run_row import State
 
 
 def replicates_differ(records: Sequence[RunRecord]) -> bool:
-    """Return whether two runs of one point differ in a metric, or on the way to it."""
-    first: dict[str, RunRecord] = {}
+    """Return whether two runs of one point differ in a metric, or in the course of its series."""
+    first_runs: dict[str, RunRecord] = {}
     for record in records:
         if record.state != State.FINISHED:
             continue
-        other = first.setdefault(record.label, record)
+        other = first_runs.setdefault(record.label, record)
         if record.details.get("replicates_differ"):  # in metrics that were not read
             return True
-        if any(v != other.metrics.get(m) for m, v in record.metrics.items() if m not in RESOURCES):
+        if any(
+            value != other.metrics.get(metric)
+            for metric, value in record.metrics.items()
+            if metric not in RESOURCES
+        ):
             return True
         # Two runs can end alike and still differ in the peak or the mean of a series.
-        both = record.courses.keys() & other.courses.keys()
-        if any(record.courses[name][:2] != other.courses[name][:2] for name in both):
+        common_series = record.courses.keys() & other.courses.keys()
+        if any(record.courses[name][:2] != other.courses[name][:2] for name in common_series):
             return True
     return False
 
 
 def uses_no_randomness(records: Sequence[RunRecord]) -> bool:
-    """Return whether the model is declared to use no randomness, and its replicates bear that out."""
+    """Return whether the model is declared to use no randomness, and its replicates agree."""
     if records and all(record.is_deterministic for record in records):
         return not replicates_differ(records)
     n_finished = sum(record.state == State.FINISHED for record in records)

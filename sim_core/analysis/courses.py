@@ -1,4 +1,4 @@
-"""What a series does in one run: it stays, settles, keeps fluctuating, or makes one excursion.
+"""Classify the series of one run as constant, settling, fluctuating, or a single excursion.
 
 The last value describes a series that settles. It says little about an oscillation, where it is
 only the phase, or about an outbreak, which ends at 0 whatever its size. `outcomes.py` uses the
@@ -24,24 +24,22 @@ FEWEST_VALUES = 8
 FEWEST_SWINGS = 3
 """A series fluctuates if its second half crosses its own mean this often."""
 AT_REST = 0.005
-"""A series has settled all the same if its second half moves by less than this share of the whole
-range.
-"""
+"""A series counts as settled if its second half varies by less than this share of its range."""
 SMOOTH = 0.5
-"""The least correlation of neighbouring values in a pulse. A spike in noise has less."""
+"""The minimum correlation of neighbouring values in a pulse. A noise spike falls below it."""
 
 
 class Pattern(StrEnum):
-    """What a series does."""
+    """The qualitative behaviour of a series."""
 
     CONSTANT = "constant"
     SETTLES = "settles"
-    """It comes to rest or keeps its direction, as a running total does."""
+    """The series comes to rest or keeps its direction, as a running total does."""
     FLUCTUATES = "fluctuates"
     PULSE = "pulse"
-    """It rises once and falls back, like an outbreak."""
+    """The series rises once and falls back, like an outbreak."""
     DIP = "dip"
-    """It falls once and recovers, like output in a recession."""
+    """The series falls once and recovers, like output in a recession."""
 
 
 class Course(NamedTuple):
@@ -50,21 +48,21 @@ class Course(NamedTuple):
     peak: float
     mean: float
     is_total: bool
-    """Whether it never falls, as a running total does not."""
+    """Whether the series never decreases, like a running total."""
     pattern: Pattern
     first_step: float
     last_step: float
     drift: float
-    """The mean of its second half minus that of its first, in standard deviations."""
+    """The mean of the second half minus the mean of the first half, in standard deviations."""
     end_height: float
-    """Where it ends, from 0 at its lowest value to 1 at its highest."""
+    """The last value, scaled from 0 at the series' minimum to 1 at its maximum."""
     steps: Values | None = None
     """Steps and values are kept only if it is unknown whether a run that ends early is complete."""
     values: Values | None = None
     has_gaps: bool = False
-    """Whether it lacks a value somewhere between its first and its last."""
+    """Whether a value is missing between the first and the last value."""
     is_even: bool = False
-    """Whether it changes by the same amount at each step."""
+    """Whether the series changes by the same amount at each step."""
 
     def at(self, step: float) -> float:
         """Return the last value up to a step, or NaN if there is none."""
@@ -84,16 +82,16 @@ def course_of(values: Values, steps: Values | None = None) -> Course | None:
 
     Args:
         values: `[n]`, with NaN for a step without a value.
-        steps: Their numbers, if they are to be kept. By default, steps count from 0.
+        steps: The step numbers, if they are to be kept. By default, steps count from 0.
 
     >>> course_of(np.array([1.0, 5.0, np.nan, 0.0]))[:3]
     (5.0, 2.0, False)
     """
-    places = np.flatnonzero(np.isfinite(values))
-    if not len(places):
+    indices = np.flatnonzero(np.isfinite(values))
+    if not len(indices):
         return None
-    values = values[places]
-    at = places if steps is None else steps[places]
+    values = values[indices]
+    finite_steps = indices if steps is None else steps[indices]
     scale = scale_of(values)
     scaled = values / scale
     pattern = Pattern.CONSTANT
@@ -109,14 +107,14 @@ def course_of(values: Values, steps: Values | None = None) -> Course | None:
         mean=float(scaled.mean()) * scale,
         is_total=bool((values[1:] >= values[:-1]).all()),
         pattern=pattern,
-        first_step=float(at[0]),
-        last_step=float(at[-1]),
+        first_step=float(finite_steps[0]),
+        last_step=float(finite_steps[-1]),
         drift=drift,
         end_height=end_height,
-        has_gaps=bool(places[-1] - places[0] >= len(places)),
+        has_gaps=bool(indices[-1] - indices[0] >= len(indices)),
         is_even=bool(np.allclose(np.diff(scaled, 2), 0, atol=1e-12)),
     )
-    return course if steps is None else course._replace(steps=steps[places], values=values)
+    return course if steps is None else course._replace(steps=steps[indices], values=values)
 
 
 def _pattern_of(values: Values) -> Pattern:
@@ -124,10 +122,10 @@ def _pattern_of(values: Values) -> Pattern:
         return Pattern.PULSE
     if _is_pulse(-values):
         return Pattern.DIP
-    late = values[len(values) // 2 :]
-    if len(values) < FEWEST_VALUES or np.ptp(late) < AT_REST * np.ptp(values):
+    second_half = values[len(values) // 2 :]
+    if len(values) < FEWEST_VALUES or np.ptp(second_half) < AT_REST * np.ptp(values):
         return Pattern.SETTLES
-    n_crossings = np.count_nonzero(np.diff(late > late.mean()))
+    n_crossings = np.count_nonzero(np.diff(second_half > second_half.mean()))
     # The second half of a slow cycle may cross its mean only twice. The whole run shows the cycle.
     is_slow_cycle = n_crossings == FEWEST_SWINGS - 1 and n_swings(values) > FEWEST_SWINGS
     return Pattern.FLUCTUATES if n_crossings >= FEWEST_SWINGS or is_slow_cycle else Pattern.SETTLES
@@ -148,7 +146,7 @@ def _is_pulse(values: Values) -> bool:
 
 
 def n_swings(values: Values) -> int:
-    """Count the passages between the lowest and the highest third of the range."""
+    """Count the transitions between the lowest and the highest third of the range."""
     third = np.ptp(values) / 3
     is_high = values > values.max() - third
     is_low = values < values.min() + third

@@ -37,7 +37,7 @@ from quorumlab.sim_core.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
 
 CARRIED = "runs that stopped early keep their final value"
 Choice = Callable[[Sequence[str]], Iterable[str]]
-"""Returns those of the series that are wanted."""
+"""A function that selects the wanted series from a list of names."""
 
 
 def series_behind(metric: str, names: Collection[str], *, has_cost: bool = False) -> str | None:
@@ -83,15 +83,20 @@ def sum_groups(
 ) -> Iterator[tuple[int, GroupSums]]:
     """Yield the index and the sums of each group that has steps. Counts become cumulative.
 
-    Only one group's sums and a few runs are in memory at a time. Values whose size exceeds
-    `largest` are left out.
+    Only one group's sums and a few runs are in memory at a time.
+
+    Args:
+        steps_of: The function that reads the steps of runs.
+        groups: The runs, in groups such as points.
+        choose: Selects the series to sum.
+        largest: Values with a larger magnitude are left out.
     """
     meanings = meanings_of(record for group in groups for record in group)
-    for index, own in groupby(
+    for index, group_parts in groupby(
         runs_in_frames(steps_of, groups, choose), key=lambda part: part.group
     ):
         sums = GroupSums()
-        for part in own:
+        for part in group_parts:
             _add(sums, part, meanings, largest)
         yield index, sums
 
@@ -100,7 +105,9 @@ def runs_in_frames(
     steps_of: StepsOf, groups: Sequence[Sequence[RunRecord]], choose: Choice
 ) -> Iterator[RunsInFrame]:
     """Yield the chosen series of a few runs at a time, in the order of `steps_of`."""
-    known = {(r.label, r.run_id): (index, r) for index, group in enumerate(groups) for r in group}
+    known = {
+        (run.label, run.run_id): (index, run) for index, group in enumerate(groups) for run in group
+    }
     for steps in steps_of([record for group in groups for record in group]):
         yield from _split(steps, known, choose)
 
@@ -119,30 +126,34 @@ def _split(
     is_first[0] = True
     for owner in owners:
         is_first[1:] |= np.asarray(owner[1:] != owner[:-1], dtype=bool)
-    run = np.cumsum(is_first) - 1
+    run_numbers = np.cumsum(is_first) - 1
     starts = np.flatnonzero(is_first)
     has_any = ~np.isnan(next(iter(columns.values())))
     if not has_any.all():
         has_any = steps[names].notna().any(axis=1).to_numpy()
     lengths = (np.maximum.reduceat(np.where(has_any, step, -1), starts) + 1).tolist()
     keys = zip(*(owner.take(starts).tolist() for owner in owners), strict=True)
-    found = [known.get(key) for key in keys]
+    matches = [known.get(key) for key in keys]
     bounds = [*starts.tolist(), len(steps)]
-    for group, together in groupby(enumerate(found), key=lambda pair: pair[1] and pair[1][0]):
+    for group, group_matches in groupby(
+        enumerate(matches), key=lambda pair: pair[1] and pair[1][0]
+    ):
         if group is not None:
-            own = {number: pair[1] for number, pair in together if pair is not None}
-            first = min(own)
-            rows = slice(bounds[min(own)], bounds[max(own) + 1])
-            spans = np.array([_stand_in(record, lengths[n]) for n, record in own.items()])
+            records = {number: pair[1] for number, pair in group_matches if pair is not None}
+            first = min(records)
+            rows = slice(bounds[min(records)], bounds[max(records) + 1])
+            spans = np.array(
+                [_stand_in(record, lengths[number]) for number, record in records.items()]
+            )
             values = {name: column[rows] for name, column in columns.items()}
-            places = run[rows] - first, step[rows]
+            places = run_numbers[rows] - first, step[rows]
             yield RunsInFrame(
-                group, names, values, places, spans[:, 0], spans[:, 1], [*own.values()]
+                group, names, values, places, spans[:, 0], spans[:, 1], [*records.values()]
             )
 
 
 def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
-    """Return the steps for which a final value may stand in. A gap in a run that goes on stays."""
+    """Return the range of steps that a final value may fill. Gaps within a run are not filled."""
     if record.horizon > 1:
         return record.details.get(LENGTH, length), record.steps
     return 0, math.inf
@@ -178,21 +189,31 @@ def short_curves(
 ) -> dict[tuple[str, int], Curve]:
     """Return curves of at most `most` values, by series and index of the group.
 
-    Each of `charts` is a series, with the sums of the groups that are shown together. The runs of a
-    longer curve are read again, because only the sums show how long it is.
+    The runs of a longer curve are read again, because its length is known only from the sums.
+
+    Args:
+        steps_of: The function that reads the steps of runs.
+        groups: The runs, in groups such as points.
+        charts: For each chart, the name of its series and the sums of its groups, by group index.
+        most: The maximum number of values in a curve.
+        largest: Values with a larger magnitude are left out.
     """
-    found: dict[tuple[str, int], Curve | SpanSums] = {}
-    for name, own in charts:
-        is_recorded = recorded_steps([*own.values()])
+    curves: dict[tuple[str, int], Curve | SpanSums] = {}
+    for name, group_sums in charts:
+        is_recorded = recorded_steps([*group_sums.values()])
         is_long = len(is_recorded) > most
-        for index, curve in zip(own, finish([*own.values()]), strict=True):
-            found[name, index] = SpanSums(curve, is_recorded, most, largest) if is_long else curve
-    long = {key: sums for key, sums in found.items() if isinstance(sums, SpanSums)}
-    if long:
+        for index, curve in zip(group_sums, finish([*group_sums.values()]), strict=True):
+            curves[name, index] = SpanSums(curve, is_recorded, most, largest) if is_long else curve
+    long_curves = {key: sums for key, sums in curves.items() if isinstance(sums, SpanSums)}
+    if long_curves:
         meanings = meanings_of(record for group in groups for record in group)
-        for part in runs_in_frames(steps_of, groups, {name for name, _ in long}.intersection):
+        for part in runs_in_frames(
+            steps_of, groups, {name for name, _ in long_curves}.intersection
+        ):
             for name in part.columns:
-                sums = long.get((name, part.group))
+                sums = long_curves.get((name, part.group))
                 if sums:
                     sums.add(values_of_runs(part, name, meanings), part.lengths, part.ends)
-    return {key: each if isinstance(each, Curve) else each.curve() for key, each in found.items()}
+    return {
+        key: entry if isinstance(entry, Curve) else entry.curve() for key, entry in curves.items()
+    }

@@ -35,29 +35,31 @@ class Design:
 
 
 def make_design(design: SampledDesign, seed: int) -> Design:
-    """Return the rows of a design; `seed` is the experiment's.
+    """Return the rows of a design. `seed` is the experiment's seed.
 
     Raises:
-        ConfigurationError: it has too many rows.
+        ConfigurationError: the design has too many rows.
     """
     _check_size(design.samples * (len(design.factors) + 2))
     unit = draw_unit_cube(design, seed if design.seed is None else design.seed)
-    numbers: dict[str, int] = {}
+    row_indices: dict[str, int] = {}
     rows: list[tuple[Any, ...]] = []
     row_of = np.empty(len(unit), dtype=np.int64)
-    factors = [bounded(f) if design.kind == "morris" else f for f in design.factors.values()]
+    factors = [
+        bounded(factor) if design.kind == "morris" else factor for factor in design.factors.values()
+    ]
     for index, row in enumerate(zip(*map(values_at, factors, unit.T.tolist()), strict=True)):
-        row_of[index] = numbers.setdefault(json.dumps(row), len(rows))
+        row_of[index] = row_indices.setdefault(json.dumps(row), len(rows))
         if row_of[index] == len(rows):
             rows.append(row)
     return Design(tuple(design.factors), tuple(rows), row_of, unit)
 
 
 def listed_rows(design: GridDesign | ListDesign) -> list[tuple[Any, ...]]:
-    """Return the rows of a design that draws nothing.
+    """Return the rows of a design that needs no sampling.
 
     Raises:
-        ConfigurationError: it has too many rows.
+        ConfigurationError: the design has too many rows.
 
     >>> listed_rows(GridDesign(factors={"a": {"low": 1, "high": 100, "log": True}}, levels=3))
     [(1.0,), (10.0,), (100.0,)]
@@ -100,7 +102,7 @@ def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:
     rows, except in a Latin hypercube, whose strata get narrower.
     """
     names = list(design.factors)
-    n = design.samples
+    n_samples = design.samples
     problem = salib_problem(names)
     seed %= 2**31  # SALib rejects larger seeds
     with warnings.catch_warnings():  # the docs already recommend a power of two
@@ -108,17 +110,19 @@ def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:
         if design.kind == "saltelli":
             from SALib.sample import sobol
 
-            return np.asarray(sobol.sample(problem, n, calc_second_order=False, seed=seed))
+            return np.asarray(sobol.sample(problem, n_samples, calc_second_order=False, seed=seed))
         if design.kind == "morris":
             from SALib.sample import morris
 
-            return np.asarray(morris.sample(problem, n, num_levels=design.levels, seed=seed))
+            return np.asarray(
+                morris.sample(problem, n_samples, num_levels=design.levels, seed=seed)
+            )
         if design.kind != "random":
             from scipy.stats import qmc
 
             kind = qmc.Sobol if design.kind == "sobol" else qmc.LatinHypercube
-            return np.asarray(kind(len(names), rng=seed).random(n))
-    return np.random.default_rng(seed).random((n, len(names)))
+            return np.asarray(kind(len(names), rng=seed).random(n_samples))
+    return np.random.default_rng(seed).random((n_samples, len(names)))
 
 
 def salib_problem(names: list[str]) -> dict[str, object]:
@@ -127,12 +131,12 @@ def salib_problem(names: list[str]) -> dict[str, object]:
 
 
 def shared_seed_advice(config: Mapping[str, Any]) -> str:
-    """Return the sentence of `shared_seed_doubt`, or an empty text."""
+    """Return the message of `shared_seed_doubt`, or an empty string."""
     return str(shared_seed_doubt(config) or "")
 
 
 def shared_seed_doubt(config: Mapping[str, Any]) -> Doubt | None:
-    """Warn if stored settings sample many points, and give them all one and the same seed."""
+    """Return a warning if stored settings sample many points, and give all the same seed."""
     design = config.get("design", {})
     section = config.get("experiment", {})
     is_sampled = design.get("kind") in ("random", "latin_hypercube", "sobol")

@@ -1,4 +1,4 @@
-"""What a figure computes over the runs of a point: its `estimator`, and the ends of its `errorbar`.
+"""Compute a figure's `estimator`, and the ends of its `errorbar`, over the runs of a point.
 
 An outcome is computed for each run, so no formula can give a spread or a root mean square over runs:
 `sqrt(error ** 2)` averages to the mean absolute error. These statistics are computed here instead, for many
@@ -6,9 +6,9 @@ samples at once, such as all points or all steps of one point.
 
 Each 95 % interval has a closed form. A bootstrap would need a seed, and is too narrow for few runs.
 
-- The mean has the interval of the answer, which `intervals.py` computes. It is not repeated here.
+- The mean has the same interval as in the answer. `intervals.py` computes that interval.
 - The median lies between two of the runs, whatever their distribution (`percentile_of`). That needs 6 runs.
-- The root mean square has the root of the t interval of the squares.
+- The interval of the root mean square is the square root of the t interval of the squares.
 - The logarithm of the variance is about normal, with a spread that follows from the runs' kurtosis. The
   textbook interval from chi-square assumes normal runs, and is far too narrow for skewed ones.
 """
@@ -25,7 +25,7 @@ from quorumlab.sim_core.analysis.intervals import CONFIDENCE, Samples
 from quorumlab.sim_core.analysis.uncertainty.ranges import percentile_of
 
 FEWEST_FOR_SPREAD = 5
-"""The interval of a standard deviation needs so many runs."""
+"""The minimum number of runs for the interval of a standard deviation."""
 ESTIMATORS = {
     "mean": "mean",
     "median": "median",
@@ -47,7 +47,7 @@ class Estimate(NamedTuple):
 
     @property
     def is_asked(self) -> bool:
-        """Whether the figure has said what it shows, so that nothing is chosen from the results."""
+        """Whether the figure sets either field, so that nothing is chosen from the results."""
         return self != (None, None)
 
     @property
@@ -57,7 +57,7 @@ class Estimate(NamedTuple):
 
     @property
     def needs_runs(self) -> bool:
-        """Whether the numbers are other than the mean with its interval, which sums would give."""
+        """Whether individual runs are needed, because sums only give the mean and its interval."""
         return not self.is_mean or self.errorbar in ("sd", "range")
 
     @property
@@ -66,11 +66,11 @@ class Estimate(NamedTuple):
         return ESTIMATORS[self.estimator or "mean"]
 
     def in_words(self, *, has_ends: bool) -> str:
-        """Return what a mark shows."""
+        """Return a description of the statistic that a mark shows."""
         return f"{self.name} {ERRORBARS[self.errorbar or 'ci']}" if has_ends else self.name
 
     def of(self, runs: Values) -> dict[str, Values]:
-        """Return `value`, `low` and `high` for each column of `[n_runs, n_samples]`. NaN is no run.
+        """Return `value`, `low` and `high` for each column of `[n_runs, n_samples]`, ignoring NaN.
 
         >>> found = Estimate("median", "range").of(np.array([[1.0], [2.0], [9.0], [np.nan]]))
         >>> [found[name].item() for name in ("low", "value", "high")]
@@ -82,11 +82,11 @@ class Estimate(NamedTuple):
             warnings.simplefilter("ignore", RuntimeWarning)  # too few runs give NaN, as they should
             value = self._value(runs, n)
             low, high = self._ends(runs, n, value)
-        is_one = n < 2
+        has_too_few = n < 2
         return {
             "value": value,
-            "low": np.where(is_one, np.nan, low),
-            "high": np.where(is_one, np.nan, high),
+            "low": np.where(has_too_few, np.nan, low),
+            "high": np.where(has_too_few, np.nan, high),
         }
 
     def _value(self, runs: Values, n: Values) -> Values:

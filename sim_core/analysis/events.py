@@ -12,12 +12,12 @@ Values = NDArray[np.float64]
 ROUNDING = 1e-12
 """Relative tolerance below which values count as equal."""
 RARE = 0.05
-"""Equal values are trusted once they rule out another outcome in this share of runs."""
+"""Equal values are trusted once they limit any other outcome to this share of runs."""
 
 
 def are_events(values: Iterable[float | None]) -> bool:
     """Return whether all finite values are 0 or 1."""
-    return all(v in (0, 1) for v in values if v is not None and math.isfinite(v))
+    return all(value in (0, 1) for value in values if value is not None and math.isfinite(value))
 
 
 def is_constant(values: Values) -> bool:
@@ -31,8 +31,8 @@ def is_constant(values: Values) -> bool:
 
 
 def scale_of(*samples: Values) -> float:
-    """Return a power of two to divide by, which is exact and keeps squares within range."""
-    return 2.0 ** (math.frexp(max(np.abs(s).max(initial=0.0) for s in samples))[1] - 1)
+    """Return a power of two as a scale. Dividing by it is exact, and keeps squares in range."""
+    return 2.0 ** (math.frexp(max(np.abs(sample).max(initial=0.0) for sample in samples))[1] - 1)
 
 
 def share_interval(k: int, n: int, alpha: float = 0.05) -> tuple[float, float]:
@@ -48,7 +48,7 @@ def share_interval(k: int, n: int, alpha: float = 0.05) -> tuple[float, float]:
 
 
 def unseen_share(n: int, alpha: float = 0.05) -> float:
-    """Return how common an outcome can be that occurred in none of `n` runs.
+    """Return an upper bound on the probability of an outcome that none of `n` runs has shown.
 
     >>> round(unseen_share(5), 3)
     0.522

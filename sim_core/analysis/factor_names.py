@@ -1,12 +1,12 @@
-"""The names that sentences give to factors. Columns and keys keep the plain names.
+"""The names of factors in sentences. Columns and keys keep the plain names.
 
-A key within a dictionary parameter is called by its shortest ending that names nothing else. For example,
-`cfg.arr_rate` is `arr_rate`. But `cfg.size` stays as it is if the model has a result `size` or a parameter
-`grid.size`, even a constant one. So the name is the same in every slice, and a user can type it in `where`
-or in a figure (`runs/slices.py`).
+A key within a dictionary parameter is shortened to its shortest unambiguous suffix. For example,
+`cfg.arr_rate` becomes `arr_rate`. But `cfg.size` is not shortened if the model has a result `size`
+or a parameter `grid.size`, even a constant one. The name is therefore the same in every slice, and
+a user can type it in `where` or in a figure (`runs/slices.py`).
 
-Other settings keep their sections, since `adversary.share` says what `share` does not. A parameter with a
-dot in its own name, such as `birth.rate` in R, keeps that too.
+Other settings keep their sections, since `adversary.share` is more informative than `share`. A
+parameter with a dot in its own name, such as `birth.rate` in R, also keeps its full name.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ OF_FIGURES = ("step", "point", "outcome", PART)
 
 @dataclass(frozen=True)
 class FactorNames:
-    """The names of one experiment."""
+    """The factor names of one experiment."""
 
     shortened: Mapping[str, str] = field(default_factory=dict)
     """The short names, by plain name."""
@@ -47,15 +47,20 @@ def names_of(records: Sequence[RunRecord]) -> FactorNames:
     if not examples:
         return PLAIN_NAMES
     keys = dict.fromkeys(flatten(examples[0].config))
-    own: set[str] = set()
+    top_level_names: set[str] = set()
     for run in examples:
         keys |= dict.fromkeys([*run.point, *(run.drawn or ())])
-        own.update(run.config.get("parameters", ()))
+        top_level_names.update(run.config.get("parameters", ()))
     parameters = (plain_name(key) for key in keys if key.startswith("parameters."))
-    nested = [name for name in parameters if name not in own]
+    nested = [name for name in parameters if name not in top_level_names]
     if not (nested or any(run.origin.parts for run in examples)):
         return PLAIN_NAMES
-    taken = {*map(plain_name, keys), *own, *metric_names(records), *category_names(records)}
+    taken = {
+        *map(plain_name, keys),
+        *top_level_names,
+        *metric_names(records),
+        *category_names(records),
+    }
     short = short_names([*taken, *OF_FIGURES])
     return FactorNames(
         {name: short[name] for name in nested}, f"study.{PART}" if PART in taken else PART
