@@ -33,30 +33,45 @@ VALUES_PER_STEP = 10
 """A step is assumed to have at least this many values, since one row of the ledger may hold many."""
 RUNS_AT_ONCE = 5_000
 ABSENT = float("nan")
-"""Stands in a table for a setting or a metric that a run does not have."""
+"""The placeholder in a table for a setting or a metric that a run does not have."""
 LONG_TEXT = 64
-"""A setting with a longer text is a category among the steps, so that no row has a copy of it."""
+"""In a table of steps, longer settings are categorical, so that rows do not copy the string."""
 
 
 def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return a row per run: identity, the point's values, drawn values, seed, state, metrics, categories."""
+    """Return a row per run: identity, point and drawn values, seed, state, metrics, categories."""
     import pandas as pd
 
     shapes = dict.fromkeys(
-        (tuple(r.point), tuple(r.drawn or ()), tuple(r.metrics)) for r in records
+        (tuple(run.point), tuple(run.drawn or ()), tuple(run.metrics)) for run in records
     )
     drawn = {key for _, keys, _ in shapes for key in keys}
     settings = {key for keys, _, _ in shapes for key in keys} | drawn
     taken = COLUMNS | settings | {"model_seed"} | ({"draw"} if drawn else set())
-    middle = ["replicate", "draw", "model_seed", "state", "steps", "ledger_head", "ledger_rows"]
+    run_columns = [
+        "replicate",
+        "draw",
+        "model_seed",
+        "state",
+        "steps",
+        "ledger_head",
+        "ledger_rows",
+    ]
     if not drawn:
-        middle.remove("draw")
+        run_columns.remove("draw")
     readers: dict[str, Callable[[RunRecord], Any]] = {}
-    for of_point, of_draw, metrics in shapes:  # columns are in the order of their first appearance
+    for (
+        point_keys,
+        drawn_keys,
+        metrics,
+    ) in shapes:  # columns are in the order of their first appearance
         readers |= {name: attrgetter(name) for name in ("run_id", "label")}
-        readers |= {key: partial(_setting, key) for key in (*of_point, *of_draw)}
-        readers |= {name: attrgetter(name) for name in middle}
-        readers |= {PREFIX + m if m in taken else m: partial(_metric, m) for m in metrics}
+        readers |= {key: partial(_setting, key) for key in (*point_keys, *drawn_keys)}
+        readers |= {name: attrgetter(name) for name in run_columns}
+        readers |= {
+            PREFIX + metric if metric in taken else metric: partial(_metric, metric)
+            for metric in metrics
+        }
         readers["error"] = attrgetter("error")
     for name in category_names(records):
         column = PREFIX + name if name in taken else name
@@ -67,7 +82,7 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
     if part is not None:
         readers[part] = attrgetter("origin.part")
     columns = {}
-    for name, read in readers.items():  # only one column at a time consists of Python's objects
+    for name, read in readers.items():  # hold only one column as Python objects at a time
         values = list(map(read, records))
         if name in settings:
             values = _in_one_type(values)
@@ -78,8 +93,9 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
 def plain_factors(records: Sequence[RunRecord], taken: Collection[str]) -> pd.DataFrame:
     """Return a row per run with the swept and drawn settings by their plain names.
 
-    These are further columns for a table that has the columns `taken`. If a plain name is among those, the
-    setting keeps its key. If that is taken too, the table has the setting already.
+    These are additional columns for a table that already has the columns `taken`. If a plain name
+    is taken, the setting keeps its key. If the key is also taken, the table already has the
+    setting.
     """
     import pandas as pd
 
@@ -106,7 +122,7 @@ def _category(name: str, record: RunRecord) -> str | None:
 
 
 def _in_one_type(values: list[Any]) -> list[Any]:
-    """Return the values of a setting, as text if Parquet has no one type for them."""
+    """Return the values of a setting, as strings if they do not fit a single Parquet type."""
     given = [None if value is ABSENT else value for value in values]
     return values if fits_one_column(given) else list(map(as_text, given))
 
@@ -128,9 +144,9 @@ def swept_settings(records: Sequence[RunRecord], taken: Container[str]) -> pd.Da
     points = {record.label: record.point for record in records}
     keys = {key for point in points.values() for key in point}
     frame = _frame_of(list(points.values()), keys).set_axis(list(points))
-    long = [key for key in keys if any(len(str(value)) > LONG_TEXT for value in frame[key])]
+    long_keys = [key for key in keys if any(len(str(value)) > LONG_TEXT for value in frame[key])]
     names = {key: f"settings.{key}" for key in keys if key in taken}
-    return frame.astype(dict.fromkeys(long, "category")).rename(columns=names)
+    return frame.astype(dict.fromkeys(long_keys, "category")).rename(columns=names)
 
 
 def with_settings(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
@@ -141,9 +157,13 @@ def with_settings(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataF
     if settings.empty:
         return steps
     codes, labels = steps["label"].factorize()
-    own = settings.loc[list(labels)].reset_index(drop=True).take(codes).set_axis(steps.index)
-    place = list(steps).index("replicate")
-    return pd.concat([steps.iloc[:, :place], own, steps.iloc[:, place:]], axis="columns")
+    row_settings = (
+        settings.loc[list(labels)].reset_index(drop=True).take(codes).set_axis(steps.index)
+    )
+    position = list(steps).index("replicate")
+    return pd.concat(
+        [steps.iloc[:, :position], row_settings, steps.iloc[:, position:]], axis="columns"
+    )
 
 
 def without_settings(columns: Iterable[str]) -> list[str]:
@@ -162,20 +182,23 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     import pandas as pd
 
     runs = pd.DataFrame(
-        [(r.number, r.run_id, r.label, r.replicate, r.steps) for r in records],
+        [(run.number, run.run_id, run.label, run.replicate, run.steps) for run in records],
         columns=["run", "run_id", "label", "replicate", "horizon"],
     )
     groups: dict[tuple[str, int], dict[int, RunRecord]] = {}
-    for r in records:  # of several experiments, which may share runs
-        groups.setdefault((r.config["model"], r.steps), {})[r.number] = r
-    steps = [_steps(ledger, model, own).assign(horizon=n) for (model, n), own in groups.items()]
-    found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
-    frame = runs.merge(found, on=["run", "horizon"], how="inner")
+    for run in records:  # of several experiments, which may share runs
+        groups.setdefault((run.config["model"], run.steps), {})[run.number] = run
+    steps = [
+        _steps(ledger, model, group).assign(horizon=horizon)
+        for (model, horizon), group in groups.items()
+    ]
+    all_steps = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
+    frame = runs.merge(all_steps, on=["run", "horizon"], how="inner")
     return frame.drop(columns=["run", "horizon"]).reset_index(drop=True)
 
 
 def steps_in_parts(ledger: Ledger, records: Sequence[RunRecord]) -> Iterator[pd.DataFrame]:
-    """Yield the `steps_frame` of a few runs at a time; an empty one only if no run has steps."""
+    """Yield the `steps_frame` of a few runs at a time, or one empty frame if no run has steps."""
     is_empty = True
     for part in _parts(records):
         steps = steps_frame(ledger, part)
@@ -204,31 +227,31 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     from quorumlab.sim_core.ledger.series import read_series
 
     horizons = {number: record.steps for number, record in records.items()}
-    own = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))
-    if own is not None:
-        return own[own["step"] < own["run"].map(horizons)]
+    model_steps = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))
+    if model_steps is not None:
+        return model_steps[model_steps["step"] < model_steps["run"].map(horizons)]
     numbers = list[int]()
     lengths = list[int]()
-    found: dict[str, array[float]] = {}
+    buffers: dict[str, array[float]] = {}
     n_rows = 0
     for run, series in _with_empty_runs(read_series(ledger, horizons), records):
         complete = with_zero_counts(series, records[run].details)
         for name, values in converted_series(complete, records[run].scales).items():
-            _filled_up(found.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
+            _filled_up(buffers.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
         numbers.append(run)
         lengths.append(max(map(len, complete.values()), default=0))
         n_rows += lengths[-1]
-    columns = {name: np.frombuffer(_filled_up(found[name], n_rows)) for name in sorted(found)}
+    columns = {name: np.frombuffer(_filled_up(buffers[name], n_rows)) for name in sorted(buffers)}
     sizes = np.array(lengths, dtype=int)
-    place = {
+    index_columns = {
         "run": np.repeat(np.array(numbers, dtype=int), sizes),
         "step": np.arange(n_rows) - np.repeat(np.cumsum(sizes) - sizes, sizes),
     }
-    return pd.DataFrame({**place, **under_own_names(columns, COLUMNS)})
+    return pd.DataFrame({**index_columns, **under_own_names(columns, COLUMNS)})
 
 
 def _filled_up(column: array[float], n_rows: int) -> array[float]:
-    """Return a column, with NaN in the rows that it has lacked."""
+    """Pad a column with NaN to `n_rows` rows, and return it."""
     if len(column) < n_rows:
         column.extend(array("d", [np.nan]) * (n_rows - len(column)))
     return column
@@ -237,7 +260,7 @@ def _filled_up(column: array[float], n_rows: int) -> array[float]:
 def _with_empty_runs(
     read: Iterable[tuple[int, Series]], records: Mapping[int, RunRecord]
 ) -> Iterator[tuple[int, Series]]:
-    """Yield the series of runs, and then the runs that have stored none, since their counters were empty."""
+    """Yield the stored series of runs, then the runs without any because of empty counters."""
     empty = {number for number, record in records.items() if COUNTERS in record.details}
     for number, series in read:
         empty.discard(number)

@@ -55,14 +55,15 @@ class Interval:
 def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -> Interval:
     """Return mean, sd and the 95 % t interval of the values that are defined.
 
-    A metric that is 0 or 1 gets an exact interval. `is_binary` says so; by default, the values do.
+    A metric that is 0 or 1 gets an exact interval. `is_binary` marks such a metric. By default, it
+    is inferred from the values.
 
     >>> found = interval([1.0, 2.0, 3.0, None])
     >>> found.n, found.mean, round(found.ci_low, 3)
     (3, 2.0, -0.484)
     """
-    every = np.array(values, dtype=np.float64)
-    finite = every[np.isfinite(every)]
+    all_values = np.array(values, dtype=np.float64)
+    finite = all_values[np.isfinite(all_values)]
     if finite.size == 0:
         return Interval(0, None, None, None, None)
     scale = scale_of(finite)
@@ -73,8 +74,8 @@ def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -
     if are_events(values) if is_binary is None else is_binary:
         ends = share_interval(int(finite.sum()), finite.size, 1 - CONFIDENCE)
         return Interval(int(finite.size), mean, *ends, sd)
-    half = float(t_quantile(finite.size)) * sd / math.sqrt(finite.size)
-    return Interval(int(finite.size), mean, mean - half, mean + half, sd)
+    half_width = float(t_quantile(finite.size)) * sd / math.sqrt(finite.size)
+    return Interval(int(finite.size), mean, mean - half_width, mean + half_width, sd)
 
 
 def t_quantile(n: int | Values) -> Values:
@@ -92,7 +93,7 @@ class Samples(NamedTuple):
     sd: Values
 
     def ends(self, *, is_binary: bool) -> tuple[Values, Values]:
-        """Return the ends that `interval` gives for each sample. They are NaN for fewer than two values.
+        """Return the ends of each sample's `interval`, or NaN for fewer than two values.
 
         >>> low, high = Samples(np.array([3.0]), np.array([2.0]), np.array([1.0])).ends(is_binary=False)
         >>> low.round(3).tolist()
@@ -127,21 +128,27 @@ def in_words(found: Interval | None) -> str:
     if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
         margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
         return f"{found.mean:.4g}{margin}"
-    half = found.half_width or 0.0
-    digits = 3 if abs(found.mean) < 10 and half < 1 else 1 if abs(found.mean) < 1000 else 0
-    smallest = half if half > ROUNDING * abs(found.mean) else abs(found.mean)
+    half_width = found.half_width or 0.0
+    digits = 3 if abs(found.mean) < 10 and half_width < 1 else 1 if abs(found.mean) < 1000 else 0
+    smallest = half_width if half_width > ROUNDING * abs(found.mean) else abs(found.mean)
     if smallest > 0:
         digits = min(MAX_DIGITS, max(digits, -math.floor(math.log10(smallest))))
     text = f"{found.mean:,.{digits}f}"
     if found.ci_high is None:
         return text
-    if abs(found.ci_high - found.mean - half) > ROUNDING * size:
+    if abs(found.ci_high - found.mean - half_width) > ROUNDING * size:
         return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
-    return f"{text} ± {half:,.{digits}f}"
+    return f"{text} ± {half_width:,.{digits}f}"
 
 
 def with_range(mean: float, low: float, high: float, margin: float | None = None) -> str:
     """Return a mean ± its margin of error, and its range.
+
+    Args:
+        mean: The mean.
+        low: The lower end of the range.
+        high: The upper end of the range.
+        margin: The mean's margin of error, if known.
 
     >>> with_range(1234.5, 987.6, 1500.1, 26.1), with_range(0.5, 0.41234, 0.6), with_range(3, 3, 3)
     ('1,234 ± 26 (988 to 1,500)', '0.500 (0.412 to 0.600)', '3')
@@ -153,7 +160,16 @@ def with_range(mean: float, low: float, high: float, margin: float | None = None
 def mean_and_range(
     mean: float, low: float, high: float, margin: float | None = None
 ) -> tuple[str, str]:
-    """Return the two parts of `with_range`. The range has three digits, and is empty within rounding error."""
+    """Return the two parts of `with_range`: the mean with its margin, and the range.
+
+    The range has three digits. It is an empty string if its width is within rounding error.
+
+    Args:
+        mean: The mean.
+        low: The lower end of the range.
+        high: The upper end of the range.
+        margin: The mean's margin of error, if known.
+    """
     if high - low <= ROUNDING * abs(mean):
         return with_margin(mean, margin) or f"{mean:,.6g}", ""
     is_plain = high - low >= SMALLEST_PLAIN and max(abs(low), abs(high)) < LARGEST_PLAIN
@@ -162,7 +178,7 @@ def mean_and_range(
 
 
 def with_margin(mean: float, margin: float | None) -> str:
-    """Return a mean ± its margin, with two digits of that margin; nothing if there is none.
+    """Return a mean ± its margin to two digits, or an empty string if there is no margin.
 
     >>> with_margin(0.07661, 0.03812), with_margin(44371.2, 1560.0), with_margin(3.0, 0.0)
     ('0.077 ± 0.038', '44,400 ± 1,600', '')
@@ -173,7 +189,7 @@ def with_margin(mean: float, margin: float | None) -> str:
 
 
 def to_precision(value: float, margin: float) -> str:
-    """Return a number with no more digits than a margin has in its first two."""
+    """Format a number to the precision of the first two significant digits of a margin."""
     if margin < SMALLEST_PLAIN or max(margin, abs(value)) >= LARGEST_PLAIN:
         return f"{value:.2g}" if value == margin else f"{value:.4g}"
     digits = 1 - math.floor(math.log10(margin))
@@ -186,10 +202,10 @@ def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
     >>> mean_cell({"a": interval([2.0, math.inf]), "b": interval([2.0, 3.0])}, "a")
     '2.000 (n=1)'
     """
-    found = point.get(metric)
-    if found is not None and 0 < found.n < max(other.n for other in point.values()):
-        return f"{in_words(found)} (n={found.n})"
-    return in_words(found)
+    estimate = point.get(metric)
+    if estimate is not None and 0 < estimate.n < max(other.n for other in point.values()):
+        return f"{in_words(estimate)} (n={estimate.n})"
+    return in_words(estimate)
 
 
 def finished_metrics(
@@ -204,9 +220,10 @@ def finished_metrics(
 
 
 def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
-    """Return whether a metric says if an event happened: it is 0 or 1 in all runs, and no count.
+    """Return whether a metric indicates an event: it is 0 or 1 in all runs, and is not a count.
 
-    One that is the same in all runs is a constant, if it is no share and the runs differ otherwise.
+    A metric with the same value in all runs is a constant instead, if it is not a share and the
+    runs differ in other respects.
     """
     if not are_events(record.metrics.get(name) for record in records):
         return False
@@ -224,42 +241,46 @@ def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
 
 
 def _is_of_category(records: Sequence[RunRecord], name: str) -> bool:
-    """Return whether a name is the share of a string, such as `winner=red`. No run need have that string."""
-    return "=" in name and any(name.startswith(f"{each}=") for each in category_names(records))
+    """Return whether a name is a share such as `winner=red`, even if no run has that value."""
+    return "=" in name and any(
+        name.startswith(f"{category}=") for category in category_names(records)
+    )
 
 
 def point_intervals(
     records: Sequence[RunRecord], labels: Sequence[str], names: Sequence[str] | None = None
 ) -> list[dict[str, Interval]]:
-    """Return, per point, the interval of some metrics over its finished runs; by default, of all."""
+    """Return each point's intervals over its finished runs, for `names` or for all metrics."""
     has_draws = bool(records) and all(record.drawn for record in records)
     names = metric_names(records) if names is None else names
     records = per_draw(records)
-    every = finished_metrics(records, labels)
-    points: list[dict[str, Interval]] = [{} for _ in every]
+    all_finished = finished_metrics(records, labels)
+    points: list[dict[str, Interval]] = [{} for _ in all_finished]
     for name in names:
-        own = per_measurement(records, name)
-        is_binary = is_binary_metric(own, name)
+        measured_runs = per_measurement(records, name)
+        is_binary = is_binary_metric(measured_runs, name)
         estimate = _with_range if has_draws and not is_binary else interval
-        finished = every if own is records else finished_metrics(own, labels)
+        finished = (
+            all_finished if measured_runs is records else finished_metrics(measured_runs, labels)
+        )
         for point, runs in zip(points, finished.values(), strict=True):
             point[name] = estimate([metrics.get(name) for metrics in runs], is_binary=is_binary)
     return points
 
 
 def _with_range(values: Sequence[float | None], *, is_binary: bool | None) -> Interval:
-    found = interval(values, is_binary=is_binary)
-    if found.n < 2:
-        return found
-    every = np.array(values, dtype=np.float64)
-    low, high = central_range(every[np.isfinite(every)], 1 - CONFIDENCE)
-    return replace(found, range_low=low, range_high=high)
+    estimate = interval(values, is_binary=is_binary)
+    if estimate.n < 2:
+        return estimate
+    all_values = np.array(values, dtype=np.float64)
+    low, high = central_range(all_values[np.isfinite(all_values)], 1 - CONFIDENCE)
+    return replace(estimate, range_low=low, range_high=high)
 
 
 def means_title(points: Sequence[Mapping[str, Interval]]) -> str:
-    """Say what the cells of `mean_cell` show."""
+    """Return the title of a table of `mean_cell` values."""
     has_ranges = any(
-        found.range_low is not None for point in points[:1] for found in point.values()
+        estimate.range_low is not None for point in points[:1] for estimate in point.values()
     )
     title = "Mean ± 95 % confidence interval"
     return f"{title} (95 % range over the draws)" if has_ranges else title
@@ -267,4 +288,4 @@ def means_title(points: Sequence[Mapping[str, Interval]]) -> str:
 
 def shown_metrics(points: Sequence[Mapping[str, Interval]], meanings: Meanings) -> list[str]:
     """Return the outcomes or main metrics that have values, for summary tables."""
-    return meanings.told(m for point in points for m in point if point[m].n)
+    return meanings.told(metric for point in points for metric in point if point[metric].n)

@@ -1,12 +1,13 @@
-"""What the runs of a user's model say about their interventions: when they began, and whether they worked.
+"""Find when the interventions in a user's model began, and whether they had an effect.
 
-An assignment can succeed and do nothing. If the agents have copied `model.tax` when they were made, they
-never see the new value. No single run shows that, but two runs do: with the same seed and another tax,
-their results are the same to the last digit.
+An assignment can succeed and have no effect. If the agents copied `model.tax` when they were
+created, they never see the new value. A single run cannot reveal this, but two runs can: with the
+same seed and different taxes, their results are identical.
 
-An assignment can also undo a sweep. With `parameters.tax=0.1,0.2 intervention.tax=0`, both points have
-the same tax after the intervention, and the answer understates what the tax does. Only the names show
-that, so a parameter and an attribute count as the same if one's dotted name ends with the other's.
+An assignment can also undo a sweep. With `parameters.tax=0.1,0.2 intervention.tax=0`, both points
+have the same tax after the intervention, and the answer understates the effect of the tax. Only the
+names reveal this, so a parameter and an attribute count as the same if the dotted name of one ends
+with that of the other.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ IDLE_FUNCTION = Doubt(
 
 
 def change_step(run: RunRecord) -> int | None:
-    """Return the step of a run's intervention, if it is a user's model and has one."""
+    """Return the step of a run's intervention, or None unless it is a user's model with one."""
     if INTERVENTION not in run.config:
         return None
     model = StoredWarmUps.of(stored_model(run.config["model"]))
@@ -61,12 +62,12 @@ def change_steps(runs: Sequence[RunRecord]) -> list[int]:
 
 
 def first_change(runs: Sequence[RunRecord]) -> int:
-    """Return the step from which on an answer is about. Without interventions, that is 0."""
+    """Return the first step that an answer covers. Without interventions, that is 0."""
     return next(iter(change_steps(runs)), 0)
 
 
 def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
-    """Yield warnings of interventions that runs have not reached, or that have changed nothing."""
+    """Yield warnings about interventions that runs did not reach, or that had no effect."""
     if not any(INTERVENTION in run.config for run in runs):
         return
     finished = [run for run in runs if run.state == State.FINISHED]
@@ -80,7 +81,7 @@ def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
         yield Doubt("intervention-not-reached", text, advice=advice)
     yield from _overwritten_parameters([run for run, _ in planned])
     if any(run.details.get("reproducible") is False for run in finished):
-        return  # its results differ anyway
+        return  # the results of such a model always differ
     if planned and (idle := _without_effect([_Treated.of(run) for run in finished])):
         functions = tuple(name for name in idle if ":" in name)
         attributes = tuple(name for name in idle if ":" not in name)
@@ -90,7 +91,7 @@ def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
 
 
 def _overwritten_parameters(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
-    """Yield a warning for each parameter that varies among the runs, and that an intervention has changed."""
+    """Yield a warning for each varied parameter that an intervention has overwritten."""
     changed = dict.fromkeys(path for run in runs for path in run.details.get("changed", ()))
     changed.pop(APPLY, None)
     distinct = {(run.label, run.draw): run for run in runs}.values()
@@ -105,8 +106,8 @@ def _overwritten_parameters(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
         if not are_namesakes(path, key.removeprefix("parameters.")):
             continue
         attribute = f"{INTERVENTION}.{path}"
-        setting = (run for run in distinct if _has_setting(run, attribute))
-        if len({repr(stored_setting(_identity(run), key)) for run in setting}) > 1:
+        intervened_runs = (run for run in distinct if _has_setting(run, attribute))
+        if len({repr(stored_setting(_identity(run), key)) for run in intervened_runs}) > 1:
             yield Doubt(
                 "intervention-overwrites-parameter",
                 "An intervention overwrites a parameter that varies ({subjects}), so the "
@@ -121,13 +122,13 @@ def _has_setting(run: RunRecord, key: str) -> bool:
 
 
 class _Treated(NamedTuple):
-    """A run, and what its intervention has really changed."""
+    """A run, with the changes that its intervention actually made."""
 
     run: RunRecord
     start: str
-    """The same for runs that differ in nothing but their intervention."""
+    """A key that is equal for runs that differ only in their intervention."""
     changes: dict[str, str]
-    """Step and value, by attribute or function. To assign the value that is there already is no change."""
+    """The step and value, by attribute or function. Assigning the current value is not a change."""
 
     @classmethod
     def of(cls, run: RunRecord) -> _Treated:
@@ -145,49 +146,56 @@ class _Treated(NamedTuple):
 
 
 def _without_effect(runs: Sequence[_Treated]) -> list[str]:
-    """Return the attributes and functions that have been varied, and never with an effect."""
-    names = list(dict.fromkeys(name for each in runs for name in each.changes))
+    """Return the attributes and functions that were varied but never had an effect."""
+    names = list(dict.fromkeys(name for treated in runs for name in treated.changes))
     if _has_effect(runs, names) is False:  # also if they were only varied together
         return names
     return [name for name in names if _has_effect(runs, [name]) is False]
 
 
 def _has_effect(runs: Sequence[_Treated], names: Sequence[str]) -> bool | None:
-    """Compare the runs that differ only in these changes. None means that there are no such runs."""
+    """Return whether runs that differ only in these changes have different results.
+
+    Return None if there are no such runs.
+    """
     first: dict[str, _Treated] = {}
-    found = None
-    for each in runs:
-        others = sorted(pair for pair in each.changes.items() if pair[0] not in names)
-        other = first.setdefault(repr([each.start, others]), each)
-        if other.changes != each.changes:
-            if _differ(each, other):
+    has_effect = None
+    for treated in runs:
+        other_changes = sorted(pair for pair in treated.changes.items() if pair[0] not in names)
+        other = first.setdefault(repr([treated.start, other_changes]), treated)
+        if other.changes != treated.changes:
+            if _differ(treated, other):
                 return True
-            found = False
-    return found
+            has_effect = False
+    return has_effect
 
 
 def _differ(one: _Treated, other: _Treated) -> bool:
-    """Return whether two runs have different results. A metric that only repeats an attribute is none."""
+    """Return whether two runs differ in a result, ignoring metrics that repeat an attribute."""
     echoes = {name.rpartition(".")[2].lower() for name in (*one.changes, *other.changes)}
     ignored = {*RESOURCES, COST} if one.run.meanings.has_cost else {*RESOURCES}
-    a = one.run
-    b = other.run
-    for name in {*a.metrics, *b.metrics} - ignored:
+    run = one.run
+    other_run = other.run
+    for name in {*run.metrics, *other_run.metrics} - ignored:
         if name.rpartition(".")[2].lower() in echoes and _is_echo(name, one, other):
             continue
-        if a.metrics.get(name) != b.metrics.get(name):
+        if run.metrics.get(name) != other_run.metrics.get(name):
             return True
-        if name in a.courses and name in b.courses and a.courses[name][:2] != b.courses[name][:2]:
-            return True  # they end alike, as two outbreaks do, but have come there in other ways
+        if (
+            name in run.courses
+            and name in other_run.courses
+            and run.courses[name][:2] != other_run.courses[name][:2]
+        ):
+            return True  # same final value, as in two outbreaks, but different courses
     return False
 
 
 def _is_echo(metric: str, *runs: _Treated) -> bool:
-    """Return whether a metric ends at the value that was assigned, in each of the runs that has set it."""
+    """Return whether a metric ends at the assigned value in every run that sets the attribute."""
     return all(
-        each.run.metrics.get(metric)
-        == stored_setting(_identity(each.run), f"{INTERVENTION}.{name}")
-        for each in runs
-        for name in each.changes
+        treated.run.metrics.get(metric)
+        == stored_setting(_identity(treated.run), f"{INTERVENTION}.{name}")
+        for treated in runs
+        for name in treated.changes
         if name.rpartition(".")[2].lower() == metric.rpartition(".")[2].lower()
     )

@@ -1,12 +1,12 @@
 """Count each measurement of time or memory once, however many runs share it.
 
-Replicates that advance together in a batch get equal shares of one time. Runs in one process have
-the same peak of memory, until one of them exceeds it. Ten such runs look like ten measurements
-without any noise, so the slightest difference between two points would be significant.
+Replicates that advance together in a batch get equal shares of one measured time. Runs in one
+process have the same peak memory, until one of them exceeds it. Ten such runs look like ten
+measurements without any noise, so the slightest difference between two points would be significant.
 
-The ledger does not say which runs share a measurement. But clocks are so fine that equal stored
-values show it, also in old ledgers. For example, the times 1.3, 1.3, 1.3, 1.7 and 1.7 are two
-measurements, and `per_measurement` returns two runs for the tests in place of five.
+The ledger does not record which runs share a measurement. However, clocks are so precise that equal
+stored values identify such runs, even in old ledgers. For example, the times 1.3, 1.3, 1.3, 1.7 and
+1.7 are two measurements, and `per_measurement` returns two runs for the tests instead of five.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from quorumlab.sim_core.runs.run_row import State
 
 PEAK = "peak_rss_mb"
 NEGLIGIBLE = 0.1
-"""The resources in a cost do not count if they vary by less than this share of any gap between points."""
+"""Resources in a cost are ignored if they vary by less than this share of any gap between points."""
 
 
 def resources_behind(records: Sequence[RunRecord], metric: str) -> set[str]:
@@ -41,16 +41,16 @@ def _subject(metric: str) -> str:
 
 
 def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
-    """Return whether a metric may differ between points only through what quorumlab has measured."""
-    if not resources_behind(records, metric) or not any(r.ledger_head for r in records):
+    """Return whether points may differ in a metric only because of measured time or memory."""
+    if not resources_behind(records, metric) or not any(run.ledger_head for run in records):
         return False
     if metric != COST:
         return True
-    runs = [r for r in records if _has_value(r, COST)]
+    runs = [run for run in records if _has_value(run, COST)]
     points = dict[str, list[RunRecord]]()
     for run in runs:
         points.setdefault(run.label, []).append(run)
-    means = sorted(_mean(own, COST) for own in points.values())
+    means = sorted(_mean(point_runs, COST) for point_runs in points.values())
     gap = min((high - low for low, high in pairwise(means)), default=0.0)
     costs = [run.cost_of_resources for run in runs] or [0.0]
     return max(costs) - min(costs) >= NEGLIGIBLE * gap
@@ -59,7 +59,7 @@ def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
 def shared_measurements(
     records: Sequence[RunRecord], metric: str
 ) -> dict[str, list[list[RunRecord]]]:
-    """Return the runs of each measurement, for the points at which some runs share one."""
+    """Return the runs grouped by measurement, for the points with shared measurements."""
     if not is_measured(records, metric):
         return {}
     names = [PEAK] if PEAK in resources_behind(records, metric) else ["wall_seconds", "cpu_seconds"]
@@ -69,7 +69,9 @@ def shared_measurements(
             points.setdefault(run.label, []).append(run)
     shared = {}
     for label, runs in points.items():
-        readings = list(zip(*([run.metrics.get(n) for run in runs] for n in names), strict=True))
+        readings = list(
+            zip(*([run.metrics.get(name) for run in runs] for name in names), strict=True)
+        )
         if len(set(readings)) < len(runs):
             groups: dict[Hashable, list[RunRecord]] = {}
             for reading, run in zip(readings, runs, strict=True):
@@ -79,15 +81,15 @@ def shared_measurements(
 
 
 def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRecord]:
-    """Return one run for each measurement of a metric; `records` itself if none is shared.
+    """Return one run for each measurement of a metric, or `records` itself if none is shared.
 
-    These runs get a seed that no other point has, since they form no pairs. Their values keep the
+    These runs get a seed that no other point has, since they are not paired. Their values keep the
     spread of the measurements, and are centred on the mean of all runs, which the tables show.
     """
     shared = shared_measurements(records, metric)
     if not shared:
         return records
-    kept = [r for r in records if r.label not in shared or not _has_value(r, metric)]
+    kept = [run for run in records if run.label not in shared or not _has_value(run, metric)]
     seeds = {label: -number for number, label in enumerate(shared, 1)}
     columns = MetricColumns()
 
@@ -95,7 +97,10 @@ def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRe
         seed = seeds[run.label]
         return replace(run, seed=seed, replicate=place, seed_is_given=False, metrics=metrics)
 
-    kept = [unpaired(r, n, r.metrics) if r.label in shared else r for n, r in enumerate(kept)]
+    kept = [
+        unpaired(run, index, run.metrics) if run.label in shared else run
+        for index, run in enumerate(kept)
+    ]
     for groups in shared.values():
         values = [_mean(runs, metric) for runs in groups]
         overall = fmean(values, [len(runs) for runs in groups])

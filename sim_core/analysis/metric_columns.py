@@ -1,7 +1,7 @@
-"""Keep the metrics of many runs in columns, while each run still reads its own like a dictionary.
+"""Store the metrics of many runs in columns, with a dictionary-like view for each run.
 
-A dictionary takes about 70 bytes for each number, and every copy with a further metric takes them
-again. A column takes 8.
+A dictionary takes about 70 bytes for each number, and so does every copy that adds a metric. A
+column takes 8 bytes.
 
 >>> columns = MetricColumns()
 >>> first, second = columns.add({"wait": 2.5, "lost": None}), columns.add({"wait": 4.0, "lost": 1.0})
@@ -19,8 +19,9 @@ from typing import Any
 RunMetrics = Mapping[str, float | None]
 """The metrics of a run by name. None stands for an undefined value."""
 ROWS = 256
-"""The rows of one table. Python keeps the integers up to this ready, so the number of a row takes
-no memory.
+"""The number of rows in one table.
+
+Python caches the integers up to this value, so row numbers take no memory.
 """
 
 
@@ -38,7 +39,7 @@ class _Row(RunMetrics):
         return value if value == value else None
 
     def get(self, name: str, default: Any = None) -> Any:
-        """Do what `Mapping.get` does, twice as fast. Analyses call it for every run."""
+        """Behave like `Mapping.get`, but twice as fast. Analyses call this for every run."""
         column = self._columns.get(name)
         if column is None:
             return default
@@ -47,7 +48,10 @@ class _Row(RunMetrics):
 
     def as_dict(self) -> dict[str, float | None]:
         row = self._row
-        return {k: v if (v := column[row]) == v else None for k, column in self._columns.items()}
+        return {
+            name: value if (value := column[row]) == value else None
+            for name, column in self._columns.items()
+        }
 
     def __contains__(self, name: object) -> bool:
         return name in self._columns
@@ -69,7 +73,7 @@ class _Row(RunMetrics):
 
 
 def as_dict(metrics: RunMetrics) -> dict[str, float | None]:
-    """Return what `dict` does, in half the time."""
+    """Return `dict(metrics)`, in half the time."""
     return metrics.as_dict() if isinstance(metrics, _Row) else dict(metrics)
 
 

@@ -1,20 +1,22 @@
-"""Compute the outcomes that a study names, for each run, from what the ledger has.
+"""Compute the named outcomes of a study for each run, from the data in the ledger.
 
-With `outcomes: {attack: recovered / size, peak: max(ill)}`, each run gets the metrics `attack` and `peak`
-whenever it is read. So a new outcome simulates nothing, and every output, search and stopping rule can use
-its name like that of any other metric.
+With `outcomes: {attack: recovered / size, peak: max(ill)}`, each run gets the metrics `attack` and
+`peak` whenever it is read. A new outcome therefore needs no simulation, and every output, search
+and stopping rule can use its name like that of any other metric.
 
 An operand of a formula is the first of these that exists:
 
 1. a metric, an earlier outcome, or an expression such as `max(ill)` or `cash.median`;
 2. a numeric setting of the run, drawn or not: `parameters.size`, or just `size`.
 
-If an intervention sets `size` too, the plain name could mean the value before it or after it. Such a
-formula is refused before the runs (`user_models/trials/formulas.py`). In a stored experiment it has no value.
+If an intervention also sets `size`, the plain name could mean the value before or after the
+intervention. Such a formula is rejected before the runs start (`user_models/trials/formulas.py`).
+In a stored experiment, the formula has no value.
 
-A run in which a formula is undefined has no value of that outcome, and a warning counts such runs by their
-reason. Reading never fails because of an outcome, so that the results stay accessible. `expect_outcomes`
-is what refuses a mistake, as soon as the first runs have shown which metrics the model has.
+If a formula is undefined in a run, the run has no value for that outcome, and a warning counts such
+runs by reason. Reading never fails because of an outcome, so that the results stay accessible.
+Instead, `expect_outcomes` rejects mistakes as soon as the first runs have shown which metrics the
+model has.
 """
 
 from __future__ import annotations
@@ -57,33 +59,33 @@ STEPS = "simulation.steps"
 def with_named_outcomes(
     ledger: Ledger, records: Sequence[RunRecord], definitions: Mapping[str, Definition]
 ) -> list[RunRecord]:
-    """Return the runs of one experiment, each with a further metric for each outcome."""
+    """Return the runs of one experiment, with an additional metric for each outcome."""
     if not definitions:
         return list(records)
     known = set(metric_names(records))
-    formulas = {name: _formula(each, known) for name, each in definitions.items()}
+    formulas = {name: _formula(definition, known) for name, definition in definitions.items()}
     taken = [name for name in formulas if name in known and formulas[name].only_operand != name]
     formulas = {name: formula for name, formula in formulas.items() if name not in known}
-    operands = dict.fromkeys(chain.from_iterable(each.operands for each in formulas.values()))
+    operands = dict.fromkeys(chain.from_iterable(formula.operands for formula in formulas.values()))
     needed = [name for name in operands if name not in formulas]
     runs, unseen = _with_unseen(ledger, with_expressions(ledger, records, needed), needed)
     columns = MetricColumns()
     reasons = Counter[tuple[str, str]]()
-    for place, (record, run) in enumerate(zip(records, runs, strict=True)):
+    for index, (record, run) in enumerate(zip(records, runs, strict=True)):
         if record.metrics:
             outcomes = _evaluated(formulas, run, reasons, (Undefined, ConfigurationError))
             # The operands were only needed here, and would otherwise become columns.
-            runs[place] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
+            runs[index] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
     n_runs = sum(bool(record.metrics) for record in records)
     warnings = [_name_taken(name) for name in taken]
     warnings += [
-        Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (n,)) for n in unseen
+        Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (name,)) for name in unseen
     ]
     for (name, reason), count in reasons.items():
         message = f"{name} is missing in {count:,} of {n_runs:,} runs: {reason}"
         warnings.append(Doubt(UNDEFINED, message, (name,)))
     if warnings:  # one run is enough to carry them
-        first = next(place for place, run in enumerate(runs) if run.metrics)
+        first = next(index for index, run in enumerate(runs) if run.metrics)
         runs[first] = runs[first].with_warnings(warnings)
     return runs
 
@@ -91,7 +93,7 @@ def with_named_outcomes(
 def _with_unseen(
     ledger: Ledger, runs: list[RunRecord], operands: Sequence[str]
 ) -> tuple[list[RunRecord], list[str]]:
-    """Return the runs with 0 for each state and category that none has had, and the names of these.
+    """Set the states and categories that occur in no run to 0. Return the runs and those names.
 
     An experiment without deaths is the usual reference for one with deaths, and needs the same outcomes.
     """
@@ -103,7 +105,7 @@ def _with_unseen(
     shares = [
         name
         for name in lacking
-        if (found := SHARE.fullmatch(name)) and not similar_names(found[1], known, likeness=0.8)
+        if (match := SHARE.fullmatch(name)) and not similar_names(match[1], known, likeness=0.8)
     ]
     if shares:
         runs = with_metrics(runs, lambda run: dict.fromkeys(shares if run.metrics else (), 0.0))
@@ -118,7 +120,7 @@ def _series_in(operand: str) -> str:
 
 
 def _formula(definition: Definition, known: set[str]) -> Formula:
-    """Return the formula of an outcome. The name of a metric is taken whole, whatever its signs."""
+    """Return the formula of an outcome. A metric's name is not parsed, whatever its characters."""
     text = definition.formula
     return Formula(text, (text,)) if text in known else parse_formula(text)
 
@@ -129,7 +131,7 @@ def _evaluated(
     reasons: Counter[tuple[str, str]],
     tolerated: tuple[type[Exception], ...] = (Undefined,),
 ) -> dict[str, float | None]:
-    """Return the outcomes of a run, and count the `tolerated` errors that leave one without a value."""
+    """Return a run's outcomes, and count the `tolerated` errors that leave outcomes undefined."""
     outcomes: dict[str, float | None] = {}
     value_of = partial(_operand, run, outcomes)
     for name, formula in formulas.items():
@@ -153,7 +155,7 @@ def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
 
 
 def setting_of(run: RunRecord, name: str, key: str = "") -> object:
-    """Return the setting of a run that a name stands for, or `ABSENT`. `key` is that of the formula.
+    """Return the run's setting for a name, or `ABSENT`. `key` is the formula's key, for errors.
 
     Raises:
         ConfigurationError: Both a parameter and the run's intervention have that name.
@@ -179,7 +181,7 @@ def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:
 
 
 def with_formulas(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[RunRecord]:
-    """Return runs, which have all operands, with a metric for each formula.
+    """Return the runs with a metric for each formula. The runs must already have all operands.
 
     Raises:
         ConfigurationError: A name is ambiguous; see `setting_of`.
@@ -201,8 +203,8 @@ def expect_outcomes(
     Args:
         ledger: The ledger of the runs.
         records: The runs.
-        is_complete: Whether these are all runs. Otherwise a plain name that is like no other passes,
-            because only later runs may report that metric.
+        is_complete: Whether `records` holds all runs. If not, an unknown plain name that resembles
+            no other name is accepted, because later runs may still report that metric.
 
     Raises:
         UserError: An outcome has the name of a metric, or an operand is neither a metric, an expression
@@ -215,7 +217,9 @@ def expect_outcomes(
         if doubt.code == TAKEN:
             raise ConfigurationError(str(doubt), key=f"{SECTION}.{doubt.subjects[0]}")
     known = set(metric_names(ended))
-    unseen = [d.subjects[0] for d in ended[0].caveats.of_analysis if d.code == UNSEEN]
+    unseen = [
+        warning.subjects[0] for warning in ended[0].caveats.of_analysis if warning.code == UNSEEN
+    ]
     points = list({run.label: run for run in ended}.values())
     for name, definition in ended[0].meanings.defined.items():
         key = f"{SECTION}.{name}"
@@ -223,9 +227,9 @@ def expect_outcomes(
             if (operand in known and operand != name) or _series_in(operand) in unseen:
                 continue
             settings = [setting_of(run, operand, key) for run in points]
-            if any(isinstance(each, int | float) for each in settings):
+            if any(isinstance(setting, int | float) for setting in settings):
                 continue
-            if any(each is not ABSENT for each in settings):
+            if any(setting is not ABSENT for setting in settings):
                 raise ConfigurationError(f"the setting {operand} is not a number", key=key)
             is_doubtful = "(" in operand or similar_names(operand, known - {name}, likeness=0.8)
             if not (is_complete or is_doubtful):
