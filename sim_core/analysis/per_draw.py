@@ -43,9 +43,9 @@ def _merged(runs: Sequence[RunRecord], number: int, columns: MetricColumns) -> R
         means[name] = values[0] if is_same else None if math.isnan(mean) else mean
     details = {key: value for run in runs for key, value in run.details.items()}
     caveats = Caveats(
-        tuple(each for run in runs for each in run.caveats.of_model),
-        tuple(each for run in runs for each in run.caveats.of_settings),
-        tuple(each for run in runs for each in run.caveats.of_analysis),
+        tuple(caveat for run in runs for caveat in run.caveats.of_model),
+        tuple(caveat for run in runs for caveat in run.caveats.of_settings),
+        tuple(caveat for run in runs for caveat in run.caveats.of_analysis),
     )
     metrics = columns.add(means)
     return replace(runs[0], replicate=number, metrics=metrics, details=details, caveats=caveats)

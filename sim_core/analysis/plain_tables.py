@@ -1,16 +1,16 @@
-"""Results as data frames in which a parameter has the name that the call gave it.
+"""Results as data frames in which parameters have the names that the caller gave them.
 
-`Results.runs` calls a parameter `parameters.speed`, and `Results.points` has only labels. Released tables
-get no new column, since that breaks users' merges. So `to_frame()` and `means` are tables of their own,
-which call it `speed`.
+`Results.runs` calls a parameter `parameters.speed`, and `Results.points` has only labels. Released
+tables get no new columns, since that would break users' merges. `to_frame()` and `means` are
+therefore separate tables, which call the parameter `speed`.
 
 A model may report a result under the name of a parameter. The result then keeps the name, as in Mesa's
 `batch_run`. With `infected=[1, 5]` at the start and a result `infected`, the values 1 and 5 are in the column
 `parameters.infected`. If the result only repeats the parameter, there is one column.
 
-The rows of `batch_run` have only what the model has collected. `to_frame()` adds the other results of each
-run, such as named outcomes and those of reporters. If a column with other values has a result's name, such as
-the agents' `wealth`, the result is in `metrics.wealth`.
+The rows of `batch_run` hold only the data that the model has collected. `to_frame()` adds the other
+results of each run, such as named outcomes and the results of reporters. If a column with different
+values already has a result's name, such as the agents' `wealth`, the result is in `metrics.wealth`.
 """
 
 from __future__ import annotations
@@ -37,26 +37,26 @@ SECTION = "parameters."
 
 
 def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the `batch_rows`, with each varied setting that a result would hide, the part and all results."""
-    found = list(rows_of_runs(workspace, records))
-    frame = pd.DataFrame([row for _, row in found])
-    varied = [(_varied(run), row) for run, row in found]
+    """Return the `batch_rows`, plus varied settings hidden by a result, the part and all results."""
+    run_rows = list(rows_of_runs(workspace, records))
+    frame = pd.DataFrame([row for _, row in run_rows])
+    varied = [(_varied(run), row) for run, row in run_rows]
     for key in dict.fromkeys(key for run in records for key in _varied(run)):
         name = key.removeprefix(SECTION)
-        if any(key in own and row.get(name) != own[key] for own, row in varied):
-            values = pd.Series([own.get(key) for own, _ in varied])
+        if any(key in settings and row.get(name) != settings[key] for settings, row in varied):
+            values = pd.Series([settings.get(key) for settings, _ in varied])
             frame.insert(list(frame).index(name), _full_name(key), values)
     part = part_column(records, frame.columns)
     if part is not None:
-        frame[part] = [run.origin.part for run, _ in found]
-    return _with_results(frame, [run for run, _ in found]) if found else frame
+        frame[part] = [run.origin.part for run, _ in run_rows]
+    return _with_results(frame, [run for run, _ in run_rows]) if run_rows else frame
 
 
 def _with_results(frame: pd.DataFrame, runs: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the rows with the results that they lack. `runs` has the run of each row.
+    """Return the rows with their missing results added. `runs` has the run of each row.
 
-    A named outcome is about the whole run. Any other result is the value at the end, so the rows of earlier
-    steps do not get it.
+    A named outcome describes the whole run. Any other result is a final value, so it is not added
+    to the rows of earlier steps.
     """
     codes, _ = pd.factorize(np.array(list(map(id, runs))))
     distinct = list({id(run): run for run in runs}.values())
@@ -65,24 +65,24 @@ def _with_results(frame: pd.DataFrame, runs: Sequence[RunRecord]) -> pd.DataFram
     named = meanings_of(distinct).defined
     columns = dict(frame.items())
     for (name, other_name), values in _results(distinct):
-        of_rows = values.take(codes).reset_index(drop=True)
+        row_values = values.take(codes).reset_index(drop=True)
         for column in (name, other_name):
             if column not in columns:
-                columns[column] = of_rows if name in named else of_rows.where(is_last)
-            if _agree(columns[column][is_last], of_rows[is_last]):
+                columns[column] = row_values if name in named else row_values.where(is_last)
+            if _agree(columns[column][is_last], row_values[is_last]):
                 break
     return pd.DataFrame(columns)
 
 
 def _results(runs: Sequence[RunRecord]) -> Iterator[tuple[tuple[str, str], pd.Series]]:
-    """Yield the name of each metric and category, another in case that one is taken, and its values."""
+    """Yield the name, a fallback name and the values of each metric and category."""
     metrics = [name for name in metric_names(runs) if name not in RESOURCES]
     for metric in metrics:
         name = own_name(metric)
         values = [run.metrics.get(metric) for run in runs]
         yield (name, PREFIX + name), pd.Series(values, dtype=float)
     for name in category_names(runs):
-        is_enum = name in map(own_name, metrics)  # the metric has its code
+        is_enum = name in map(own_name, metrics)  # the metric holds the enum's code
         other_name = f"{name}.name" if is_enum else PREFIX + name
         yield (name, other_name), pd.Series([categories_of(run).get(name) for run in runs])
 
@@ -91,13 +91,16 @@ def _agree(column: pd.Series, values: pd.Series) -> bool:
     if is_numeric_dtype(column) and is_numeric_dtype(values):
         return np.allclose(column.astype(float), values, rtol=1e-9, atol=0, equal_nan=True)
     pairs = zip(column.tolist(), values.tolist(), column.isna() & values.isna(), strict=True)
-    return all(are_missing or (np.isscalar(a) and a == b) for a, b, are_missing in pairs)
+    return all(
+        are_missing or (np.isscalar(existing) and existing == value)
+        for existing, value, are_missing in pairs
+    )
 
 
 def means_frame(
     results: ExperimentResults, outcomes: ExperimentResults | None = None
 ) -> pd.DataFrame:
-    """Return a row for each point, by its label: what varies, the means, and the other parameters.
+    """Return a row per point label, with the varied settings, means and other parameters.
 
     The means of the chosen `outcomes`, such as `max(ill)`, come last.
     """
@@ -122,11 +125,13 @@ def means_frame(
     columns |= {name: values for name, values in usage.items() if name not in columns}
     if outcomes is not None:
         added = [
-            each.name for each in outcomes.meanings.outcomes if each.name in outcomes.meanings.added
+            outcome.name
+            for outcome in outcomes.meanings.outcomes
+            if outcome.name in outcomes.meanings.added
         ]
         by_label = dict(zip(outcomes.labels, outcomes.points, strict=True))
-        own = [by_label[label] for label in results.labels]
-        columns |= _means(own, [name for name in added if name not in columns])
+        outcome_points = [by_label[label] for label in results.labels]
+        columns |= _means(outcome_points, [name for name in added if name not in columns])
     part = part_column(results.records, columns)
     if part is not None:
         columns[part] = [run and run.origin.part for run in points]
@@ -136,7 +141,7 @@ def means_frame(
 
 
 def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the steps with last columns for the parameters' plain names, the part and the drawn inputs."""
+    """Return the steps with added columns for plain parameter names, the part and drawn inputs."""
     names = list(steps.columns)
     settings = [name for name in names if name not in without_settings(names)]
     plain = {key.removeprefix(SECTION): key for key in settings if key.startswith(SECTION)}
@@ -147,14 +152,22 @@ def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) ->
     factors = plain_factors(records, {*names, *added})
     if not factors.empty:
         runs = pd.MultiIndex.from_tuples([(run.label, run.replicate) for run in records])
-        places = runs.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
-        added |= {str(k): own.take(places).set_axis(steps.index) for k, own in factors.items()}
+        run_indices = runs.get_indexer(pd.MultiIndex.from_frame(steps[["label", "replicate"]]))
+        added |= {
+            str(name): values.take(run_indices).set_axis(steps.index)
+            for name, values in factors.items()
+        }
     return pd.concat([steps, pd.DataFrame(added)], axis="columns") if added else steps
 
 
 def _of_point(run: RunRecord) -> dict[str, Any]:
-    """Return the settings of a run's point. A parameter called `kind` is stored under its section's key."""
-    return {f"{SECTION}kind" if k == "parameters" else k: v for k, v in run.point.items()}
+    """Return the settings of a run's point.
+
+    A parameter called `kind` is stored under the key of its section.
+    """
+    return {
+        f"{SECTION}kind" if key == "parameters" else key: value for key, value in run.point.items()
+    }
 
 
 def _varied(run: RunRecord) -> dict[str, Any]:
@@ -190,5 +203,5 @@ def _repeats(records: Sequence[RunRecord], metric: str, key: str) -> bool:
 
 
 def _full_name(key: str) -> str:
-    """Return the column of a setting whose plain name a result has, as `Results.steps` calls it."""
+    """Return the column name, as in `Results.steps`, of a setting that a result would hide."""
     return key if key.startswith(SECTION) else f"settings.{key}"

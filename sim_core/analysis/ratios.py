@@ -1,11 +1,12 @@
 """The ratio of a point's mean to its control's mean, with Fieller's interval.
 
-The ratio is taken of the two means, and never run by run. A mean of ratios is decided by the few seeds
-in which the control happens to be small: a vaccine that lowers the cases to 0.64 can then appear to
-multiply them by 16.
+The ratio is computed from the two means, and never run by run. A mean of ratios is dominated by the
+few seeds in which the control happens to be small: a vaccine that multiplies the cases by 0.64 can
+then appear to multiply them by 16.
 
-Runs with the same seed are correlated. That leaves the ratio as it is, and usually narrows its interval.
-If the control's own interval includes 0, the ratio could be of any size, and has no interval.
+Runs with the same seed are correlated. The correlation does not change the ratio, and usually
+narrows its interval. If the control's own interval includes 0, the ratio is unbounded, and has no
+interval.
 
 Source: Fieller (1954), Some problems in interval estimation, JRSS B 16(2).
 """
@@ -22,7 +23,7 @@ from quorumlab.sim_core.analysis.running_sums import Flags
 
 
 class Pairs(NamedTuple):
-    """The runs of a point that have a value, and whose seed has one in the control too."""
+    """Statistics of the seeds for which both a point and its control have a value."""
 
     n: Values
     sd: Values
@@ -45,7 +46,7 @@ class Ratios(NamedTuple):
     low: Values
     high: Values
     is_unbounded: Flags
-    """Whether the control's mean cannot be told from 0."""
+    """Whether the control's mean cannot be distinguished from 0."""
 
 
 def divided(values: Values, means_of_controls: Values) -> Values:
@@ -68,12 +69,20 @@ def ratios_of(point: Samples, control: Samples, pairs: Pairs) -> Ratios:
     t = t_quantile(sizes)[places]
     with np.errstate(all="ignore"):  # fewer than two runs give NaN
         # The half widths of the two intervals, in units of the control's mean.
-        own = t * point.sd / np.sqrt(point.n) / control.mean
-        other = t * control.sd / np.sqrt(control.n) / control.mean
-        joint = own * other * pairs.correlation * pairs.n / np.sqrt(point.n * control.n)
-        is_unbounded = (other**2 >= 1) | (control.mean == 0)
-        square = own**2 - 2 * ratio * joint + (ratio * other) ** 2 - (own * other) ** 2 + joint**2
-        divisor = np.where(is_unbounded, np.nan, 1 - other**2)
+        point_half = t * point.sd / np.sqrt(point.n) / control.mean
+        control_half = t * control.sd / np.sqrt(control.n) / control.mean
+        joint = (
+            point_half * control_half * pairs.correlation * pairs.n / np.sqrt(point.n * control.n)
+        )
+        is_unbounded = (control_half**2 >= 1) | (control.mean == 0)
+        square = (
+            point_half**2
+            - 2 * ratio * joint
+            + (ratio * control_half) ** 2
+            - (point_half * control_half) ** 2
+            + joint**2
+        )
+        divisor = np.where(is_unbounded, np.nan, 1 - control_half**2)
         centre = (ratio - joint) / divisor
-        half = np.sqrt(square.clip(min=0)) / divisor
-    return Ratios(ratio, centre - half, centre + half, is_unbounded)
+        half_width = np.sqrt(square.clip(min=0)) / divisor
+    return Ratios(ratio, centre - half_width, centre + half_width, is_unbounded)

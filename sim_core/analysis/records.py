@@ -1,9 +1,9 @@
-"""A run of an experiment as tables, charts and comparisons read it.
+"""The record of a run, which tables, charts and comparisons read.
 
-An experiment may have a million, so a record is small: it has slots, its metrics lie in columns
-(see `metric_columns.py`), and its settings and details are shared with other runs. Never change the
-shared parts. Make a copy only of a record that differs, and use `with_metrics` to give runs further
-metrics.
+An experiment may have a million runs, so a record is small: it has slots, its metrics are stored in
+columns (see `metric_columns.py`), and its settings and details are shared with other runs. Never
+modify the shared parts. Copy a record only if it has to differ, and use `with_metrics` to add
+metrics to runs.
 
 Each record carries its experiment's descriptions of the metrics, so that no caller can show one model's
 values with another model's units and wording.
@@ -28,13 +28,13 @@ from quorumlab.sim_core.text.doubts import Doubt, from_stored
 
 
 class Caveats(NamedTuple):
-    """The warnings of a run. Its `details` have their sentences."""
+    """The warnings of a run. The run's `details` hold their messages."""
 
     of_model: tuple[Doubt | str, ...] = ()
     of_settings: tuple[tuple[str, Doubt | str], ...] = ()
     """The key of each setting that may have no effect, with the reason."""
     of_analysis: tuple[Doubt, ...] = ()
-    """Warnings that the analysis has added. Their sentences already cover all runs."""
+    """Warnings that the analysis has added. Their messages already cover all runs."""
 
 
 NO_CAVEATS = Caveats()
@@ -48,7 +48,7 @@ class PointOrigin(NamedTuple):
 
     @property
     def part(self) -> str:
-        """The value in the column `part`. A point that two parts share has both names, as in `a+b`."""
+        """The value in the column `part`, such as `a+b` for a point that two parts share."""
         return "+".join(self.parts)
 
 
@@ -83,77 +83,80 @@ class RunRecord:
     error: str | None = None
     steps_shared: int = 0
     details: dict[str, Any] = field(default_factory=dict)
-    """What the model said about the run, see `Progress.details`."""
+    """The model's report on the run, see `Progress.details`."""
     meanings: Meanings = field(default_factory=Meanings, repr=False)
-    """What its metrics mean. The runs of an experiment share it."""
+    """The descriptions of the metrics, shared by all runs of an experiment."""
     further_steps: int = 0
-    """Steps beyond the horizon that its times include, if a release before 0.4.0 has stored it."""
+    """Steps beyond the horizon that the run's times include, if it was stored before 0.4.0."""
     scales: Mapping[str, Fraction | None] = field(default_factory=dict, repr=False)
-    """What brings its stored series to the units of `metrics`, see `units.Scales`."""
+    """The factors that convert stored series to the units of `metrics`, see `units.Scales`."""
     caveats: Caveats = field(default=NO_CAVEATS, repr=False)
     courses: Mapping[str, Course] = field(default_factory=dict, repr=False, compare=False)
-    """For metrics that are the last value of a series. In a large experiment, only some runs have them."""
+    """The course of each metric that is the last value of a series.
+
+    In a large experiment, only some runs have courses.
+    """
     draw: int | None = None
-    """Number of its draw of the uncertain inputs, if there are any."""
+    """The number of the run's draw of the uncertain inputs, if there are any."""
     drawn: Mapping[str, Any] | None = field(default=None, repr=False)
     """The values of that draw, by key."""
     attempt: int = 1
-    """Which of the attempts at the run the experiment points to."""
+    """The attempt at this run that the experiment refers to."""
     timed_by: tuple[float | None, ...] = field(default=(), repr=False, compare=False)
-    """Identifies the commands that timed its first and its last steps."""
+    """Identifies the commands that timed the run's first and last steps."""
     cost_of_resources: float = field(default=0.0, repr=False)
-    """The part of its `cost` that comes from time and memory."""
+    """The part of the run's `cost` that comes from time and memory."""
     model_seed: int | None = None
-    """The seed that the model has received, or will. None for another program's table."""
+    """The seed that the model has received or will receive. None for another program's table."""
     seed_is_given: bool = field(default=False, repr=False)
     """Whether `seed` is one of `experiment.seeds`, and not a root seed."""
     is_deterministic: bool = field(default=False, repr=False)
-    """Whether its experiment declares that the model uses no randomness."""
+    """Whether the run's experiment declares that the model uses no randomness."""
     origin: PointOrigin = field(default=NO_ORIGIN, repr=False)
 
     @property
     def pairing(self) -> tuple[int, int]:
-        """What runs with the same random numbers share. The place of a given seed does not matter."""
+        """A key shared by runs with the same random numbers, ignoring a given seed's position."""
         return self.seed, -1 if self.seed_is_given else self.replicate
 
     def __post_init__(self) -> None:
-        """Move stored warnings to `caveats`, and leave their sentences in `details`."""
+        """Move stored warnings to `caveats`, and leave their messages in `details`."""
         warnings = self.details.get("warnings", ())
         doubts = self.details.get("doubts", {})
         if not (warnings or doubts) or any(self.caveats):
             return
-        caveats, sentences = _read_warnings(json.dumps([warnings, doubts]))
+        caveats, messages = _read_warnings(json.dumps([warnings, doubts]))
         object.__setattr__(self, "caveats", caveats)
-        object.__setattr__(self, "details", self.details | sentences)
+        object.__setattr__(self, "details", self.details | messages)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Pickle it as a call, which takes a third of the usual time."""
+        """Pickle the record as a constructor call, which takes a third of the usual time."""
         return RunRecord, _ALL_FIELDS(self)
 
     def with_warnings(self, warnings: Sequence[Doubt]) -> RunRecord:
         """Return the run with more warnings to show beside its results. They are never merged."""
         if not warnings:
             return self
-        every = [*self.details.get("warnings", ()), *map(str, warnings)]
+        messages = [*self.details.get("warnings", ()), *map(str, warnings)]
         caveats = self.caveats._replace(of_analysis=(*self.caveats.of_analysis, *warnings))
-        return replace(self, details=self.details | {"warnings": every}, caveats=caveats)
+        return replace(self, details=self.details | {"warnings": messages}, caveats=caveats)
 
 
-_ALL_FIELDS = attrgetter(*(each.name for each in fields(RunRecord)))
+_ALL_FIELDS = attrgetter(*(record_field.name for record_field in fields(RunRecord)))
 
 
 @lru_cache(maxsize=256)
 def _read_warnings(stored: str) -> tuple[Caveats, dict[str, Any]]:
-    """Return the caveats in the JSON of a run's warnings and doubts, and their sentences by key."""
+    """Parse the JSON of a run's `warnings` and `doubts` into caveats and messages by key."""
     warnings, doubts = json.loads(stored)
     of_model = tuple(map(from_stored, warnings))
-    of_settings = tuple((key, from_stored(each)) for key, each in doubts.items())
-    sentences: dict[str, Any] = {}
+    of_settings = tuple((key, from_stored(warning)) for key, warning in doubts.items())
+    messages: dict[str, Any] = {}
     if warnings:
-        sentences["warnings"] = list(map(str, of_model))
+        messages["warnings"] = list(map(str, of_model))
     if doubts:
-        sentences["doubts"] = {key: str(each) for key, each in of_settings}
-    return Caveats(of_model, of_settings), sentences
+        messages["doubts"] = {key: str(warning) for key, warning in of_settings}
+    return Caveats(of_model, of_settings), messages
 
 
 def part_column(records: Sequence[RunRecord], taken: Container[str]) -> str | None:
@@ -189,18 +192,18 @@ def metric_names(records: Sequence[RunRecord]) -> list[str]:
 def with_metrics(
     records: Iterable[RunRecord], more: Callable[[RunRecord], RunMetrics]
 ) -> list[RunRecord]:
-    """Return the runs, each with the further metrics that a function gives for it."""
+    """Return the runs, each with the additional metrics that `more` returns for it."""
     columns = MetricColumns()
-    found = []
+    updated = []
     for record in records:
         added = more(record)
         if added:
-            found.append(replace(record, metrics=columns.add({**record.metrics, **added})))
+            updated.append(replace(record, metrics=columns.add({**record.metrics, **added})))
         else:
-            found.append(record)
-    return found
+            updated.append(record)
+    return updated
 
 
 def meanings_of(records: Iterable[RunRecord]) -> Meanings:
-    """Return what the metrics of runs mean."""
+    """Return the merged descriptions of the runs' metrics."""
     return merged(map(attrgetter("meanings"), records))

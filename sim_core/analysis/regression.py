@@ -1,7 +1,7 @@
 """Compare each point of an experiment with the same point of an earlier one.
 
-This answers what an edit has changed, and whether a night of a scheduled study is worse.
-`compare_versions` takes these steps:
+The comparison shows the effects of an edit, and whether a scheduled experiment is worse than its
+reference. `compare_versions` takes these steps:
 
 1. `same_points` matches the points by their labels, or else by their swept values.
 2. The old runs of a point get a label such as "rate-2 before", and become that point's baseline.
@@ -13,8 +13,8 @@ This answers what an edit has changed, and whether a night of a scheduled study 
    with a single replicate.
 
 For example, an edit raises `wait` from 10 to 10.2 in every run. The result has moved, and its
-verdict is `worse` if lower is better. But `is_worse`, which fails a night, is false, because 2 % is
-less than the smallest effect.
+verdict is `worse` if lower is better. But `is_worse`, which makes a scheduled experiment fail, is
+false, because 2 % is less than the smallest effect.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 NUMBERED = re.compile(r"p\d+(_.*)?")
-"""A label that only counts the points of a design."""
+"""Matches a label that is only the sequence number of a point in a design."""
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 NOT_RULED_OUT = "Too few replicates to rule out a change"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
@@ -50,7 +50,7 @@ OVERALL_LEVEL = 0.2
 
 
 class Older(NamedTuple):
-    """The runs of a point in a third, older experiment, which some metric is to be compared with."""
+    """The runs of a point in a third, older experiment, as the baseline for some metric."""
 
     experiment: str
     runs: Sequence[RunRecord]
@@ -62,7 +62,7 @@ class _Point(NamedTuple):
     was: Sequence[RunRecord]
     now: Sequence[RunRecord]
     older: Mapping[str, Older]
-    """What takes the place of `was`, by metric."""
+    """The baselines that replace `was`, by metric."""
 
     def earlier(self, metric: str) -> Sequence[RunRecord]:
         return self.older[metric].runs if metric in self.older else self.was
@@ -81,55 +81,60 @@ class Regression:
     lost: tuple[str, ...] = ()
     """Sentences on metrics that had finite values before, and have none now."""
     notes: tuple[str, ...] = ()
-    """Sentences on what could not be compared."""
+    """Sentences on the points and metrics that could not be compared."""
     overall: tuple[Comparison, ...] = ()
     """Changes of the mean over many points. No single point may have enough runs to show them."""
     partners: Mapping[str, str] = field(default_factory=dict)
-    """The old label of each point that both have."""
+    """The old label of each point that is in both experiments."""
     moved: frozenset[tuple[str, str]] = frozenset()
-    """The points and metrics, compared or not, in which some run has another value or seed than
-    before.
-    """
+    """The points and metrics, compared or not, in which some run's value or seed has changed."""
     other_units: Mapping[str, str] = field(default_factory=dict)
-    """The metrics whose declared unit has changed, in words. Their numbers may or may not have
-    changed with it.
+    """A description of the change, for each metric whose declared unit has changed.
+
+    The metric's values may or may not have changed with the unit.
     """
     outcomes: tuple[Outcome, ...] = ()
     """The outcomes that were chosen for both experiments, if any."""
     others: frozenset[str] = frozenset()
-    """The metrics that outcomes stand for, such as the last value of a cycle, and unused candidates."""
+    """Unused candidates, and metrics that outcomes replace, such as the last value of a cycle."""
     repeated: frozenset[tuple[str, str]] = frozenset()
     """The compared points and metrics whose runs repeat the earlier ones, in all metrics."""
     fewer: frozenset[tuple[str, str]] = frozenset()
-    """The compared points and metrics that have fewer runs than they had."""
+    """The compared points and metrics that have fewer runs than before."""
 
     @property
     def of_outcomes(self) -> Regression:
-        """The changes that an answer is about. The `others` only stay in the data."""
+        """The changes that an answer reports. The `others` remain only in the data."""
         return replace(
             self,
-            comparisons=tuple(c for c in self.comparisons if c.metric not in self.others),
-            overall=tuple(c for c in self.overall if c.metric not in self.others),
-            moved=frozenset(each for each in self.moved if each[1] not in self.others),
+            comparisons=tuple(
+                comparison
+                for comparison in self.comparisons
+                if comparison.metric not in self.others
+            ),
+            overall=tuple(
+                comparison for comparison in self.overall if comparison.metric not in self.others
+            ),
+            moved=frozenset(result for result in self.moved if result[1] not in self.others),
         )
 
     def place_of(self, metric: str) -> int:
-        """Return the place of a metric in the model's order."""
+        """Return the position of a metric in the model's order."""
         return [
-            *(each.name for each in self.outcomes),
-            *(c.metric for c in self.comparisons),
+            *(outcome.name for outcome in self.outcomes),
+            *(comparison.metric for comparison in self.comparisons),
         ].index(metric)
 
     @property
     def worse(self) -> list[str]:
-        """Sentences on what is lost, and on outcomes that are clearly worse by more than the smallest effect."""
-        told = self.of_outcomes
-        found = list(filter(is_worse, told.comparisons)) or filter(is_worse, told.overall)
-        return [*(each.sentence for each in found), *self.lost]
+        """Sentences on lost metrics, and on significant losses beyond the smallest effect."""
+        reported = self.of_outcomes
+        losses = list(filter(is_worse, reported.comparisons)) or filter(is_worse, reported.overall)
+        return [*(loss.sentence for loss in losses), *self.lost]
 
 
 def loss_of(comparison: Comparison) -> float:
-    """Return by how much the mean is worse. A gain is negative, and without a direction it is 0."""
+    """Return how much worse the mean is: negative for a gain, and 0 without a direction."""
     sign = {Direction.HIGHER: -1, Direction.LOWER: 1}.get(comparison.meaning.better, 0)
     return sign * (comparison.found.difference or 0.0)
 
@@ -151,34 +156,43 @@ def compare_versions(
     is_design: bool = False,
     older: Mapping[str, Mapping[str, Older]] | None = None,
 ) -> Regression:
-    """Compare the points that both have, paired by seed. Today's meanings of the metrics count.
+    """Compare the points that are in both experiments, paired by seed.
 
-    Holm's correction covers all points and metrics. `older` gives single results another baseline
-    than `before`, by the point's label in `before` and then by metric.
+    The metrics have the meanings of the new experiment. Holm's correction covers all points and
+    metrics.
+
+    Args:
+        before: The runs of the earlier experiment.
+        after: The runs of the new experiment.
+        question: The metrics, significance level and smallest effects of the comparison.
+        is_design: Whether the points come from a design, so that numbered labels do not identify
+            them.
+        older: Baselines that replace `before` for single results, by the point's label in `before`
+            and then by metric.
 
     Raises:
         UserError: a smallest effect names an unknown metric.
     """
     meanings = meanings_of(after)
     known = metric_names([*after, *before])
-    least = question.smallest
-    expect_known("metric", [*least.absolute, *least.shares], known)
-    then = meanings_of(before)
-    units = {name: (then.of(name).unit, meanings.of(name).unit) for name in known}
+    smallest = question.smallest
+    expect_known("metric", [*smallest.absolute, *smallest.shares], known)
+    old_meanings = meanings_of(before)
+    units = {name: (old_meanings.of(name).unit, meanings.of(name).unit) for name in known}
     other_units = {
-        n: f"{n} ({was}, now {now})"
-        for n, (was, now) in units.items()
+        name: f"{name} ({was}, now {now})"
+        for name, (was, now) in units.items()
         if was and now and was != now
     }
     question = Question(
         metrics=tuple(
-            m
-            for m in question.metrics
+            metric
+            for metric in question.metrics
             or dict.fromkeys([*meanings.main(known), *meanings.told(known)])
-            if directed([m]).keys().isdisjoint(other_units)
+            if directed([metric]).keys().isdisjoint(other_units)
         ),
         alpha=question.alpha,
-        smallest=least,
+        smallest=smallest,
         is_deterministic=question.is_deterministic,
     )
     old = _by_label(before)
@@ -195,10 +209,14 @@ def compare_versions(
         for label, (was, now, _) in pairs.items()
         for name in sorted(asked.keys() & (defined(was) - defined(now)) - {*meanings.added})
     ]
-    moved = frozenset((label, name) for label, p in pairs.items() for name in _moved(p.was, p.now))
+    moved = frozenset(
+        (label, name) for label, point in pairs.items() for name in _moved(point.was, point.now)
+    )
     candidates = [*meanings.main(known), *meanings.beyond_limit(known), *meanings.added]
-    others = frozenset(n for n in candidates if meanings.outcomes and not meanings.outcome(n))
-    told = [c for c in comparisons if c.metric not in others]
+    others = frozenset(
+        name for name in candidates if meanings.outcomes and not meanings.outcome(name)
+    )
+    reported = [comparison for comparison in comparisons if comparison.metric not in others]
     gaps = {
         "Points that only one of the two has": sorted(
             (old.keys() - partners.values()) | (new.keys() - partners)
@@ -208,9 +226,17 @@ def compare_versions(
             asked.keys() - defined(before) - {*meanings.added}
         ),
         NO_DIRECTION: sorted(
-            {c.metric for c in told if _lacks_direction(c.metric, meanings, c.meaning)}
+            {
+                comparison.metric
+                for comparison in reported
+                if _lacks_direction(comparison.metric, meanings, comparison.meaning)
+            }
         ),
-        NOT_RULED_OUT: [f"{c.metric} of {c.point}" for c in told if c.verdict == Verdict.TOO_FEW],
+        NOT_RULED_OUT: [
+            f"{comparison.metric} of {comparison.point}"
+            for comparison in reported
+            if comparison.verdict == Verdict.TOO_FEW
+        ],
     }
     notes = tuple(f"{text}: {listed(names)}" for text, names in gaps.items() if names)
     return Regression(
@@ -225,24 +251,28 @@ def compare_versions(
         others=others,
         repeated=_repeated(pairs, comparisons),
         fewer=frozenset(
-            (c.point, c.metric)
-            for c in comparisons
-            if len(pairs[c.point].now) < len(pairs[c.point].earlier(c.metric))
+            (comparison.point, comparison.metric)
+            for comparison in comparisons
+            if len(pairs[comparison.point].now)
+            < len(pairs[comparison.point].earlier(comparison.metric))
         ),
     )
 
 
 def _lacks_direction(name: str, meanings: Meanings, meaning: Metric) -> bool:
-    """Return False also for the time of a peak, if its metric has a direction: nothing is left to declare."""
+    """Return whether a direction still has to be declared.
+
+    This is false for the time of a peak if the underlying metric has a direction.
+    """
     outcome = meanings.outcome(name)
-    of_metric = meanings.of(outcome.metric) if outcome else meaning
-    return meaning.better == of_metric.better == Direction.NEITHER
+    metric_meaning = meanings.of(outcome.metric) if outcome else meaning
+    return meaning.better == metric_meaning.better == Direction.NEITHER
 
 
 def same_points(
     before: Sequence[RunRecord], after: Sequence[RunRecord], *, is_design: bool
 ) -> dict[str, str]:
-    """Return the old label of each new point that has the same name, or else the same swept values."""
+    """Return the old label of each new point, matched by name or else by swept values."""
     old, new = ({run.label: run for run in runs} for runs in (before, after))
     swept = sorted({key for run in (*old.values(), *new.values()) for key in run.point})
 
@@ -255,59 +285,72 @@ def same_points(
         label for label in old.keys() & new.keys() if not (is_design and NUMBERED.fullmatch(label))
     }
     others = {values_of(run): label for label, run in old.items() if label not in named}
-    found = {x: x if x in named else others.pop(values_of(run), None) for x, run in new.items()}
-    return {label: was for label, was in found.items() if was is not None}
+    matches = {
+        label: label if label in named else others.pop(values_of(run), None)
+        for label, run in new.items()
+    }
+    return {label: old_label for label, old_label in matches.items() if old_label is not None}
 
 
 def _compared(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparison, ...]:
     records: list[RunRecord] = []
-    places = []
+    requests = []
     asked = directed(question.metrics)
     for label, point in pairs.items():
-        both = defined(point.was) & defined(point.now)
+        common_metrics = defined(point.was) & defined(point.now)
         baselines = {f"{label} before": point.was}
-        for metric in (metric for metric in asked if metric in both):
+        for metric in (metric for metric in asked if metric in common_metrics):
             baselines[point.baseline(label, metric)] = point.earlier(metric)
-            places.append((label, point.baseline(label, metric), metric))
-        today = meanings_of(point.now)
+            requests.append((label, point.baseline(label, metric), metric))
+        new_meanings = meanings_of(point.now)
         for name, runs in baselines.items():
-            records += [replace(run, label=name, meanings=today) for run in runs]
+            records += [replace(run, label=name, meanings=new_meanings) for run in runs]
         records += point.now
-    return compare_pairs(records, places, question) if places else ()
+    return compare_pairs(records, requests, question) if requests else ()
 
 
 def _repeated(
     pairs: Mapping[str, _Point], comparisons: Sequence[Comparison]
 ) -> frozenset[tuple[str, str]]:
-    """Return the results that an edit has not touched. No test could show that of a single run."""
+    """Return the results that an edit has not changed. No test could show this for a single run."""
     is_repeated: dict[str, bool] = {}
-    for c in comparisons:
-        if c.baseline not in is_repeated:
-            point = pairs[c.point]
-            moved = _moved(point.earlier(c.metric), point.now)
-            is_repeated[c.baseline] = moved <= {*RESOURCES}
+    for comparison in comparisons:
+        if comparison.baseline not in is_repeated:
+            point = pairs[comparison.point]
+            moved = _moved(point.earlier(comparison.metric), point.now)
+            is_repeated[comparison.baseline] = moved <= {*RESOURCES}
     return frozenset(
-        (c.point, c.metric)
-        for c in comparisons
-        if is_repeated[c.baseline] and c.metric not in RESOURCES
+        (comparison.point, comparison.metric)
+        for comparison in comparisons
+        if is_repeated[comparison.baseline] and comparison.metric not in RESOURCES
     )
 
 
 def _overall(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparison, ...]:
-    whole = [point for point in pairs.values() if defined(point.was) and defined(point.now)]
-    if len(whole) <= FEW_POINTS:
+    complete = [point for point in pairs.values() if defined(point.was) and defined(point.now)]
+    if len(complete) <= FEW_POINTS:
         return ()
-    metrics = [name for name in directed(question.metrics) if not is_measured(whole[0].now, name)]
-    was, now = (_averaged(runs, metrics) for runs in zip(*(p[:2] for p in whole), strict=True))
+    metrics = [
+        name for name in directed(question.metrics) if not is_measured(complete[0].now, name)
+    ]
+    was, now = (
+        _averaged(runs, metrics) for runs in zip(*(point[:2] for point in complete), strict=True)
+    )
     older = {
-        name: Older("their references", _averaged([p.earlier(name) for p in whole], [name]))
+        name: Older(
+            "their references", _averaged([point.earlier(name) for point in complete], [name])
+        )
         for name in metrics
-        if any(name in point.older for point in whole)
+        if any(name in point.older for point in complete)
     }
-    found = _compared({OVERALL: _Point(was, now, older)}, question)
+    comparisons = _compared({OVERALL: _Point(was, now, older)}, question)
     level = OVERALL_LEVEL * question.alpha
     return tuple(
-        c for c in found if c.is_finding and c.p_adjusted is not None and c.p_adjusted < level
+        comparison
+        for comparison in comparisons
+        if comparison.is_finding
+        and comparison.p_adjusted is not None
+        and comparison.p_adjusted < level
     )
 
 
@@ -329,9 +372,13 @@ def _averaged(points: Sequence[Sequence[RunRecord]], metrics: Sequence[str]) -> 
 
 def _moved(before: Sequence[RunRecord], after: Sequence[RunRecord]) -> set[str]:
     old = {run.pairing: run for run in before if run.state == State.FINISHED}
-    pairs = [(old[r.pairing], r) for r in after if r.state == State.FINISHED and r.pairing in old]
-    had, has = ({run.pairing for run in runs} for runs in (before, after))
-    has_other_seeds = not (pairs and (had <= has or has <= had))
+    pairs = [
+        (old[run.pairing], run)
+        for run in after
+        if run.state == State.FINISHED and run.pairing in old
+    ]
+    old_seeds, new_seeds = ({run.pairing for run in runs} for runs in (before, after))
+    has_other_seeds = not (pairs and (old_seeds <= new_seeds or new_seeds <= old_seeds))
     return {
         name
         for name in {*metric_names(before)} & {*metric_names(after)}
