@@ -26,7 +26,10 @@ from quorumlab.sim_core.runs.run_row import State
 
 PEAK = "peak_rss_mb"
 NEGLIGIBLE = 0.1
-"""Resources in a cost are ignored if they vary by less than this share of any gap between points."""
+"""Resources in a cost are ignored if they vary by less than this share of each gap.
+
+A gap is the difference between the mean costs of two points.
+"""
 
 
 def resources_behind(records: Sequence[RunRecord], metric: str) -> set[str]:

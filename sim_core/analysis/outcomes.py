@@ -172,7 +172,7 @@ def _have_unequal_ends(runs: Sequence[RunRecord], metric: str) -> bool:
 
 
 def suggestions(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[Outcome]:
-    """Yield a better outcome for each metric that is a last value only because the user named it."""
+    """Yield a better outcome for each metric that is a last value only because it was named."""
     meanings = meanings_of(runs)
     described = {metric for run in runs for metric in run.courses}
     chooser = _Chooser([run for run in runs if run.state == State.FINISHED], meanings)
@@ -291,7 +291,10 @@ class _Chooser:
             yield Outcome(name, LENGTH, Statistic.SHARE, words, detail)
 
     def ordered(self, proposals: Mapping[str, Proposal], table: _Table) -> list[Outcome]:
-        """Return the outcomes that have values: each metric's first, then further, then minor ones."""
+        """Return the outcomes that have values, in order.
+
+        The first outcomes of each metric come first, then the further ones, then the minor ones.
+        """
         first: list[Outcome] = []
         further: list[Outcome] = []
         for metric, proposal in proposals.items():

@@ -37,7 +37,7 @@ SECTION = "parameters."
 
 
 def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the `batch_rows`, plus varied settings hidden by a result, the part and all results."""
+    """Return the `batch_rows`, plus varied settings that a result hides, the part and results."""
     run_rows = list(rows_of_runs(workspace, records))
     frame = pd.DataFrame([row for _, row in run_rows])
     varied = [(_varied(run), row) for run, row in run_rows]

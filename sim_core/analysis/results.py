@@ -67,7 +67,14 @@ class ExperimentResults:
         ledger: Ledger,
         points: list[dict[str, Interval]] | None = None,
     ) -> None:
-        """Pass the intervals of the `points` if they are known."""
+        """Create the results of an experiment.
+
+        Args:
+            records: The runs.
+            point_descriptions: The label and values of each point.
+            ledger: The ledger, from which steps are read on demand.
+            points: The intervals of each point, if already known. By default, they are computed.
+        """
         self.records = records
         self.point_descriptions = point_descriptions
         self._ledger = ledger
@@ -82,11 +89,14 @@ class ExperimentResults:
 
         records = with_stored_outcomes(self._ledger, self.records)
         added = point_intervals(records, self.labels, meanings_of(records).added)
-        points = [own | more for own, more in zip(self.points, added, strict=True)]
+        points = [
+            intervals | added_intervals
+            for intervals, added_intervals in zip(self.points, added, strict=True)
+        ]
         return ExperimentResults(records, self.point_descriptions, self._ledger, points)
 
     def within(self, where: Where) -> ExperimentResults:
-        """Return the results of the points in a slice, which are numbered anew.
+        """Return the results of the points in a slice, with the points renumbered.
 
         Raises:
             ConfigurationError: A factor or a value is unknown, or the slice is empty.
@@ -95,9 +105,9 @@ class ExperimentResults:
             return self
         runs = records_where(self.records, where)
         kept = sorted({run.point_index for run in runs})
-        places = {old: new for new, old in enumerate(kept)}
+        new_indices = {old: new for new, old in enumerate(kept)}
         return ExperimentResults(
-            [replace(run, point_index=places[run.point_index]) for run in runs],
+            [replace(run, point_index=new_indices[run.point_index]) for run in runs],
             [self.point_descriptions[index] for index in kept],
             self._ledger,
             [self.points[index] for index in kept],
@@ -120,12 +130,12 @@ class ExperimentResults:
 
     @cached_property
     def doubts(self) -> list[Doubt]:
-        """What the model's runs say against trusting the results."""
+        """The warnings that the runs raise about the results."""
         return run_doubts(self.records)
 
     @cached_property
     def warnings(self) -> list[str]:
-        """The sentences of `doubts`."""
+        """The messages of `doubts`."""
         return list(map(str, self.doubts))
 
     @property
@@ -146,7 +156,16 @@ def collect_results(
 ) -> ExperimentResults:
     """Return an experiment's results so far, with the expressions among `metrics`.
 
-    To compare experiments, read each with their `shared_units`, and with the same named `outcomes`.
+    To compare experiments, read each one with their `shared_units` and the same named `outcomes`.
+
+    Args:
+        ledger: The ledger that holds the experiment.
+        name: The name of the experiment.
+        executions: Information on how runs were executed, as for `run_records`.
+        metrics: Names of metrics. The expressions among them are evaluated.
+        units: The units to convert the metrics to, as for `run_records`.
+        with_series: Passed to `run_records`.
+        outcomes: The named outcomes to compute, as for `run_records`.
     """
     experiment = ledger.experiment(name)
     assert experiment is not None

@@ -42,17 +42,23 @@ class Part(NamedTuple):
 
 
 def table_names(records: Iterable[RunRecord]) -> list[str]:
-    """Return the tables that any of some runs has."""
+    """Return the names of the tables that any of the runs has."""
     return sorted({name for record in records for name in descriptions(record.details)})
 
 
 class RunTables:
-    """The tables of one name, of the runs that have a valid result."""
+    """The tables with a given name, from all runs that have a valid result."""
 
     def __init__(
         self, workspace: Path, records: Sequence[RunRecord], name: str, *, at_end: bool = False
     ) -> None:
-        """Read nothing yet. With `at_end`, a run's final agents stand in for those that it has collected.
+        """Locate the tables, without reading them.
+
+        Args:
+            workspace: The workspace that holds the runs' files.
+            records: The runs. Only finished runs are used.
+            name: The name of the table.
+            at_end: Whether to use a run's final agents, if stored, instead of its collected agents.
 
         Raises:
             UserError: no run has such a table.
@@ -61,15 +67,17 @@ class RunTables:
         self.parts = list[Part]()
         self.lacking = list[RunRecord]()
         self.empty: list[RunRecord] = []
-        """Runs that gave an empty list in its place."""
+        """Runs that returned an empty list instead of the table."""
         files = RunFiles(workspace)
         for run in (record for record in records if record.state == State.FINISHED):
-            own = descriptions(run.details)
-            if name in own:
+            run_tables = descriptions(run.details)
+            if name in run_tables:
                 final = name.removesuffix("agents") + FINAL_AGENTS
-                key = final if at_end and final in own else name
+                key = final if at_end and final in run_tables else name
                 folder = files.of(run.run_id, run.horizon, run.attempt)
-                self.parts.append(Part(run, StoredFile(folder, table_file(key, own)), own[key]))
+                self.parts.append(
+                    Part(run, StoredFile(folder, table_file(key, run_tables)), run_tables[key])
+                )
             elif name in run.details.get(EMPTY, ()):
                 self.empty.append(run)
             else:
@@ -86,12 +94,12 @@ class RunTables:
 
     @cached_property
     def _schemas(self) -> dict[str, pa.Schema]:
-        found = {}
+        schemas = {}
         for part in self.parts:
-            if part.stored.schema not in found:
+            if part.stored.schema not in schemas:
                 with self.reading(part):
-                    found[part.stored.schema] = pq.read_schema(part.file.source())
-        return found
+                    schemas[part.stored.schema] = pq.read_schema(part.file.source())
+        return schemas
 
     @cached_property
     def schema(self) -> pa.Schema:
@@ -99,12 +107,12 @@ class RunTables:
         return common_schema(self._schemas.values())
 
     def is_common(self, part: Part) -> bool:
-        """Return whether a run's file has the schema of all."""
+        """Return whether a run's file has the common schema of all runs."""
         return bool(self._schemas[part.stored.schema].equals(self.schema))
 
     @contextmanager
     def reading(self, part: Part) -> Iterator[None]:
-        """Explain a file that the block cannot read."""
+        """Raise a `WorkspaceError` with advice if the block cannot read the part's file."""
         try:
             yield
         except (OSError, pa.ArrowInvalid) as error:
@@ -116,11 +124,11 @@ class RunTables:
     def read(
         self, part: Part, columns: Iterable[str] | None = None, steps: Iterable[float] | None = None
     ) -> pa.Table:
-        """Return some columns and steps of a run's table, with the types of all runs."""
+        """Return some columns and steps of a run's table, converted to the common types."""
         names = self.schema.names if columns is None else list(dict.fromkeys(columns))
-        own = self._schemas[part.stored.schema].names
+        stored_names = self._schemas[part.stored.schema].names
         with self.reading(part), pq.ParquetFile(part.file.source(), pre_buffer=False) as file:
-            wanted = [name for name in own if name in names]
+            wanted = [name for name in stored_names if name in names]
             if steps is None or not part.stored.rows:
                 table = file.read(wanted, use_threads=False)
             else:
@@ -130,7 +138,7 @@ class RunTables:
 
     @cached_property
     def of_runs(self) -> pd.DataFrame:
-        """A row for each part, with the columns that tell its run from the others."""
+        """A row for each part, with the columns that distinguish its run from the other runs."""
         runs = [part.run for part in self.parts]
         keys = dict.fromkeys(key for run in runs for key in (*run.point, *(run.drawn or ())))
         further = [*keys, "draw"] if runs[0].drawn else list(keys)
@@ -155,49 +163,56 @@ class RunTables:
     ) -> pd.DataFrame:
         """Return the rows of the runs of some points, with their labels and settings.
 
-        The last columns have the settings again under their plain names, and the part.
+        The last columns repeat the settings under their plain names, and give the study's part.
 
         Raises:
             UserError: there is no such column, or the table has no steps.
         """
         has_steps = self.parts[0].stored.last_step is not None
-        own = self.schema.names[1:]
+        table_columns = self.schema.names[1:]
         factors = self._factors()
-        expect_known("column", columns or (), [*own, *self.of_runs, *factors])
+        expect_known("column", columns or (), [*table_columns, *self.of_runs, *factors])
         if steps is not None and not has_steps:
             raise UserError(f"the table {self.name} is not collected by step. Leave out steps")
         if columns is not None:
             keys = ["step", "agent", "agent_type"] if has_steps else []
-            own = [name for name in (*keys, *columns) if name in own]
-        places = [n for n, p in enumerate(self.parts) if points is None or p.run.label in points]
-        tables = [self.read(self.parts[n], ["replicate", *own], steps) for n in places or [0]]
+            table_columns = [name for name in (*keys, *columns) if name in table_columns]
+        indices = [
+            index
+            for index, part in enumerate(self.parts)
+            if points is None or part.run.label in points
+        ]
+        tables = [
+            self.read(self.parts[index], ["replicate", *table_columns], steps)
+            for index in indices or [0]
+        ]
         # If no run is chosen, the first run has been read only for the types of its columns.
-        sizes = [len(table) for table in tables] if places else [0]
-        rows = np.repeat(places or [0], sizes)
-        whole = pa.concat_tables(tables).slice(0, len(rows)).drop_columns("replicate")
-        found: pd.DataFrame = whole.to_pandas()
-        for each in whole.schema:
-            if pa.types.is_list(each.type) and pa.types.is_list(each.type.value_type):
-                found[each.name] = pd.Series(map(_stacked, found[each.name]), dtype=object)
-        runs = self.of_runs.iloc[places]
+        sizes = [len(table) for table in tables] if indices else [0]
+        rows = np.repeat(indices or [0], sizes)
+        combined = pa.concat_tables(tables).slice(0, len(rows)).drop_columns("replicate")
+        data: pd.DataFrame = combined.to_pandas()
+        for column in combined.schema:
+            if pa.types.is_list(column.type) and pa.types.is_list(column.type.value_type):
+                data[column.name] = pd.Series(map(_stacked, data[column.name]), dtype=object)
+        runs = self.of_runs.iloc[indices]
         named = {key: pd.Categorical(runs[key], runs[key].unique()) for key in ("run_id", "label")}
-        of_rows: pd.DataFrame = runs.assign(**named).loc[rows].reset_index(drop=True)
-        return pd.concat([of_rows, found, factors.take(rows).reset_index(drop=True)], axis=1)
+        run_columns: pd.DataFrame = runs.assign(**named).loc[rows].reset_index(drop=True)
+        return pd.concat([run_columns, data, factors.take(rows).reset_index(drop=True)], axis=1)
 
 
 def _at_steps(file: pq.ParquetFile, columns: Sequence[str], steps: Any) -> pa.Table:
-    place = file.schema.names.index("step")
+    step_column = file.schema.names.index("step")
     groups = []
     for number in range(file.num_row_groups):
-        ends = file.metadata.row_group(number).column(place).statistics
-        if ends is None or ((ends.min <= steps) & (steps <= ends.max)).any():
+        statistics = file.metadata.row_group(number).column(step_column).statistics
+        if statistics is None or ((statistics.min <= steps) & (steps <= statistics.max)).any():
             groups.append(number)
     table = file.read_row_groups(groups, list(dict.fromkeys(["step", *columns])), use_threads=False)
     return table.filter(pa.array(np.isin(table["step"].to_numpy(), steps)))
 
 
 def _stacked(cell: Any) -> Any:
-    """Return an array of arrays as one array, if they have one shape."""
+    """Stack an array of arrays into one array, if all have the same shape."""
     if not isinstance(cell, np.ndarray) or cell.dtype != object:
         return cell
     rows = list(map(_stacked, cell))

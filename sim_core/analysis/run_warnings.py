@@ -1,4 +1,4 @@
-"""What the runs of an experiment say against trusting its results."""
+"""Warnings that the runs of an experiment raise about its results."""
 
 from __future__ import annotations
 
@@ -24,28 +24,32 @@ ONLY_CATEGORIES = "only-categories"
 
 
 def run_warnings(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[str]:
-    """Return the sentences of `run_doubts`."""
+    """Return the messages of `run_doubts`."""
     return list(map(str, run_doubts(records, is_exact=is_exact)))
 
 
 def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[Doubt]:
-    """Return a warning for each cause that runs have met, and one if the replicates are copies.
+    """Return a warning for each problem in the runs, and one if the replicates are identical.
 
-    `is_exact` declares a model without randomness, if the settings of the runs do not.
+    `is_exact` declares that the model has no randomness, even if the runs' settings do not say so.
     """
-    added = dict.fromkeys(each for record in records for each in record.caveats.of_analysis)
-    own = [each for each in _of_model(records) if each.code != LAST_VALUE]
-    if any(each.code == ONLY_CATEGORIES for each in own) and _categories_differ(records):
-        own = [each for each in own if each.code != ONLY_CATEGORIES]
-    found = [*(each for each in own if each not in added), *added]
-    doubts = _open_doubts(records)
-    if doubts:
-        *others, last = map(str, merged(as_doubts(doubts.values())))
-        found.append(Doubt("no-effect", " ".join([*map(as_sentence, others), last]), (*doubts,)))
+    added = dict.fromkeys(warning for record in records for warning in record.caveats.of_analysis)
+    model_warnings = [warning for warning in _of_model(records) if warning.code != LAST_VALUE]
+    if any(warning.code == ONLY_CATEGORIES for warning in model_warnings) and _categories_differ(
+        records
+    ):
+        model_warnings = [warning for warning in model_warnings if warning.code != ONLY_CATEGORIES]
+    warnings = [*(warning for warning in model_warnings if warning not in added), *added]
+    setting_warnings = _open_doubts(records)
+    if setting_warnings:
+        *others, last = map(str, merged(as_doubts(setting_warnings.values())))
+        warnings.append(
+            Doubt("no-effect", " ".join([*map(as_sentence, others), last]), (*setting_warnings,))
+        )
     if _vary_without_a_seed(records):
         text = "The model gets no seed, so its runs cannot be repeated"
-        found.append(Doubt("no-seed", text, advice=_seed_advice(records)))
-    return [*found, *intervention_doubts(records), *limitations(records, is_exact=is_exact)]
+        warnings.append(Doubt("no-seed", text, advice=_seed_advice(records)))
+    return [*warnings, *intervention_doubts(records), *limitations(records, is_exact=is_exact)]
 
 
 def _categories_differ(records: Sequence[RunRecord]) -> bool:
@@ -55,16 +59,19 @@ def _categories_differ(records: Sequence[RunRecord]) -> bool:
 
 
 def last_value_doubts(records: Sequence[RunRecord]) -> list[Doubt]:
-    """Return the warning that a list stands for its last value. Answers with outcomes do not need it."""
-    return [each for each in _of_model(records) if each.code == LAST_VALUE]
+    """Return the warning that a list stands for its last value.
+
+    Answers with outcomes do not need this warning.
+    """
+    return [warning for warning in _of_model(records) if warning.code == LAST_VALUE]
 
 
 def _of_model(records: Sequence[RunRecord]) -> list[Doubt]:
-    return merged(as_doubts(each for record in records for each in record.caveats.of_model))
+    return merged(as_doubts(warning for record in records for warning in record.caveats.of_model))
 
 
 def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iterator[Doubt]:
-    """Yield the warnings that the methods of a paper must state too."""
+    """Yield the warnings that the methods section of a paper must also state."""
     cut_off = _cut_off(records)
     if cut_off:
         n_runs = sum(bool(record.metrics) for record in records)
@@ -89,28 +96,31 @@ def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iter
 
 
 def _have_only_a_fixed_population(records: Sequence[RunRecord]) -> bool:
-    """Return whether the only metric is the number of agents, and all runs of all points agree in it.
+    """Return whether the only metric is the number of agents, and it is equal in all runs.
 
-    That says nothing about the seed, and there is no difference or ranking that could be wrong.
+    Such a result says nothing about the seed, and there is no difference or ranking that could be
+    wrong.
     """
     finished = [record for record in records if record.state == State.FINISHED]
     return (
-        any(each.code == "only-agents" for each in _of_model(finished))
+        any(warning.code == "only-agents" for warning in _of_model(finished))
         and all(record.metrics.keys() - RESOURCES == {"agents"} for record in finished)
         and len({record.metrics["agents"] for record in finished}) == 1
     )
 
 
 def _cut_off(records: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return the runs that were still going on at the default horizon, if the model has an end."""
-    has_ended = any(r.details.get("length", r.horizon) < r.horizon for r in records)
-    going_on = (r for r in records if r.details.get("is_cut_off"))
-    return [r for r in going_on if has_ended or r.details.get("can_end")]
+    """Return the runs that were still active at the default horizon, if the model can end."""
+    has_ended = any(run.details.get("length", run.horizon) < run.horizon for run in records)
+    still_active = (run for run in records if run.details.get("is_cut_off"))
+    return [run for run in still_active if has_ended or run.details.get("can_end")]
 
 
 def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
-    """Return whether replicates differ although they get no seed, and the check has missed that."""
-    if not any(r.details.get("gets_no_seed") and r.details.get("reproducible") for r in records):
+    """Return whether unseeded replicates differ, and the seed check has missed that."""
+    if not any(
+        run.details.get("gets_no_seed") and run.details.get("reproducible") for run in records
+    ):
         return False
     return records[0].drawn is None and replicates_differ(records)
 
@@ -122,10 +132,10 @@ def _seed_advice(records: Sequence[RunRecord]) -> str:
 
 
 def _open_doubts(records: Sequence[RunRecord]) -> dict[str, Doubt | str]:
-    """Return the doubts that a setting has an effect, unless the results show one."""
+    """Return the warnings that a setting may have no effect, unless the results show an effect."""
     doubts = dict(pair for record in records for pair in record.caveats.of_settings)
     if any(record.details.get("reproducible") is False for record in records):
-        return doubts  # its results differ anyway
+        return doubts  # the results of such a model always differ
     return {key: doubt for key, doubt in doubts.items() if not _has_effect(key, records)}
 
 
@@ -133,16 +143,18 @@ def _has_effect(key: str, records: Sequence[RunRecord]) -> bool:
     """Return whether runs that differ in nothing but one setting have different results."""
     other_settings: dict[str, str] = {}
     first: dict[tuple[str, int, int, int], Metrics] = {}
-    for record in (each for each in records if each.state == State.FINISHED):
+    for record in (run for run in records if run.state == State.FINISHED):
         if record.label not in other_settings:
             settings = dict(_settings({**record.config, **record.point})).items()
-            others = (each for each in settings if not f"{each[0]}.".startswith(f"{key}."))
+            others = (item for item in settings if not f"{item[0]}.".startswith(f"{key}."))
             other_settings[record.label] = repr(sorted(others))
-        place = (other_settings[record.label], *record.pairing, record.horizon)
+        group = (other_settings[record.label], *record.pairing, record.horizon)
         ignored = (*RESOURCES, COST) if record.meanings.has_cost else RESOURCES
-        own = {name: value for name, value in record.metrics.items() if name not in ignored}
-        other = first.setdefault(place, own)
-        if any(own[name] != other[name] for name in own.keys() & other.keys()):
+        metrics = {name: value for name, value in record.metrics.items() if name not in ignored}
+        first_metrics = first.setdefault(group, metrics)
+        if any(
+            metrics[name] != first_metrics[name] for name in metrics.keys() & first_metrics.keys()
+        ):
             return True
     return False
 
@@ -158,12 +170,17 @@ def _settings(nested: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str
 def are_copies(records: Sequence[RunRecord]) -> bool:
     """Return whether there are replicates, and those of each point agree in every metric.
 
-    Metrics that are 0 or 1 may well agree by chance, so they do not suffice. Metrics that are
-    left out for their units do not agree.
+    Metrics that are 0 or 1 can easily agree by chance, so they are not sufficient. Metrics that are
+    omitted because of their units count as disagreeing.
     """
     finished = [record for record in records if record.state == State.FINISHED]
-    if replicates_differ(finished) or any(None in r.scales.values() for r in finished):
+    if replicates_differ(finished) or any(None in run.scales.values() for run in finished):
         return False
     points = {record.label: record.metrics for record in finished}
-    values = (v for own in points.values() for name, v in own.items() if name not in RESOURCES)
+    values = (
+        value
+        for metrics in points.values()
+        for name, value in metrics.items()
+        if name not in RESOURCES
+    )
     return len(finished) > len(points) and not are_events(values)

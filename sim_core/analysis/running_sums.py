@@ -22,7 +22,7 @@ class Curve(NamedTuple):
 
     steps: NDArray[np.intp]
     n: Values
-    """Runs with a value at each of the steps."""
+    """The number of runs with a value at each step."""
     mean: Values
     sd: Values
     is_carried: bool
@@ -31,24 +31,25 @@ class Curve(NamedTuple):
     """Whether all values are 0 or 1."""
     is_never_negative: bool
     width: int = 1
-    """Steps over which each run was averaged first. `steps` are the middles of these spans."""
+    """The number of steps that each run was first averaged over. `steps` are the span middles."""
 
 
 class RunningSums:
-    """Sums of a series at each step. Values whose size exceeds `largest` are left out.
+    """Sums of a series at each step. Values whose magnitude exceeds `largest` are left out.
 
-    It sums distances from one of the step's values, so a small spread is not lost to rounding.
+    The sums are of deviations from one of the step's values, so that a small spread is not lost to
+    rounding.
     """
 
     def __init__(self, largest: float = math.inf) -> None:
         """Start without runs."""
         self._largest = largest
         self._sums = np.zeros((4, 0))
-        """Number of values, the value they are measured from, their distances, and the squares."""
+        """Four rows: the count, the origin, the sum of deviations, and the sum of their squares."""
         self._flags = np.zeros((2, 0), dtype=bool)
-        """Whether any run has the step, and whether any has a value at it."""
+        """Two rows: whether any run has the step, and whether any run has a value at the step."""
         self._finals: list[Values] = []
-        """Rows of a final value, the first step that it stands in for, and the end of those."""
+        """Rows of a final value, the first step that it fills, and the end of the filled steps."""
         self._are_events = True
         self._is_never_negative = True
 
@@ -58,13 +59,13 @@ class RunningSums:
         return self._flags[1, :]
 
     def add(self, values: Values, has_step: Flags, lengths: Values, ends: Values) -> None:
-        """Add runs. A final value stands in from the run's length, and up to its end.
+        """Add runs. A run's final value fills the steps from the run's length up to its end.
 
         Args:
             values: `[n_runs, n_steps]`, NaN where undefined.
             has_step: `[n_steps]`, whether any of the runs has the step.
-            lengths: `[n_runs]`
-            ends: `[n_runs]`
+            lengths: `[n_runs]`, the length of each run.
+            ends: `[n_runs]`, the step before which filling stops.
         """
         self._count(values)
         self._flags[0, : len(has_step)] |= has_step
@@ -77,10 +78,10 @@ class RunningSums:
         self._flags[0, : values.shape[1]] = True
 
     def _grow(self, n_steps: int) -> None:
-        more = n_steps - self._sums.shape[1]
-        if more > 0:
-            self._sums = np.hstack([self._sums, np.zeros((4, more))])
-            self._flags = np.hstack([self._flags, np.zeros((2, more), dtype=bool)])
+        n_new_steps = n_steps - self._sums.shape[1]
+        if n_new_steps > 0:
+            self._sums = np.hstack([self._sums, np.zeros((4, n_new_steps))])
+            self._flags = np.hstack([self._flags, np.zeros((2, n_new_steps), dtype=bool)])
 
     def _count(self, values: Values) -> None:
         n_steps = values.shape[1]
@@ -94,13 +95,13 @@ class RunningSums:
         highest = values.max(axis=0, where=is_counted, initial=-math.inf)
         np.copyto(origin, highest, where=n == 0)
         with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
-            apart = np.where(is_counted, values - origin, 0.0)
+            deviations = np.where(is_counted, values - origin, 0.0)
             n += is_counted.sum(axis=0)
-            distances += apart.sum(axis=0)
-            squares += (apart * apart).sum(axis=0)
+            distances += deviations.sum(axis=0)
+            squares += (deviations * deviations).sum(axis=0)
 
     def carry(self, is_recorded: Flags) -> bool:
-        """Count final values at the later steps that are recorded; return whether there are any."""
+        """Count final values at the later recorded steps. Return whether any value was carried."""
         steps = np.arange(len(is_recorded))
         finals = np.concatenate(self._finals)
         finals = finals[finals[:, 1] < len(steps)]
@@ -130,7 +131,14 @@ class SpanSums:
     """
 
     def __init__(self, whole: Curve, is_recorded: Flags, most: int, largest: float) -> None:
-        """Prepare to shorten a curve to `most` values, given its `recorded_steps`."""
+        """Prepare to shorten a curve.
+
+        Args:
+            whole: The curve at its full length.
+            is_recorded: The `recorded_steps` of the curve.
+            most: The maximum number of values in the shortened curve.
+            largest: Values with a larger magnitude are left out.
+        """
         self._spans = Spans.of(len(is_recorded), most)
         self._is_recorded = is_recorded
         self._sums = RunningSums(largest)
@@ -148,22 +156,26 @@ class SpanSums:
             stands_in = (
                 self._is_recorded & (first[runs, None] <= steps) & (steps < ends[runs, None])
             )
-            whole = np.where(stands_in, final[runs, None], np.nan)
-            np.copyto(whole[:, : values.shape[1]], values[runs], where=~np.isnan(values[runs]))
-            means = self._spans.means(np.where(np.abs(whole) <= self._largest, whole, np.nan))
+            filled = np.where(stands_in, final[runs, None], np.nan)
+            np.copyto(filled[:, : values.shape[1]], values[runs], where=~np.isnan(values[runs]))
+            means = self._spans.means(np.where(np.abs(filled) <= self._largest, filled, np.nan))
             self._sums.add_complete(means)
 
     def curve(self) -> Curve:
-        """Return the curve. Each mean stands in the middle of the steps that have a value."""
+        """Return the curve. Each mean is placed at the middle of the steps that have a value."""
         spans = self._spans
-        found = self._sums.curve(is_carried=self._traits[0])
+        span_curve = self._sums.curve(is_carried=self._traits[0])
         middles = spans.means(np.where(self._is_recorded, np.arange(spans.n_steps), np.nan))
-        steps = np.where(np.isnan(middles), spans.middles, middles).astype(np.intp)[found.steps]
-        return Curve(steps, found.n, found.mean, found.sd, *self._traits, spans.width)
+        steps = np.where(np.isnan(middles), spans.middles, middles).astype(np.intp)[
+            span_curve.steps
+        ]
+        return Curve(
+            steps, span_curve.n, span_curve.mean, span_curve.sd, *self._traits, spans.width
+        )
 
 
 def final_values(values: Values, lengths: Values) -> tuple[Values, Values]:
-    """Return the final value of each run, and the first step that it may stand in for."""
+    """Return the final value of each run, and the first step that this value may fill."""
     last = values.shape[1] - 1 - np.isnan(values)[:, ::-1].argmin(axis=1)
     return values[np.arange(len(values)), last], np.maximum(last + 1, lengths)
 
@@ -177,7 +189,7 @@ def recorded_steps(points: Sequence[RunningSums]) -> Flags:
 
 
 def finish(points: Sequence[RunningSums]) -> list[Curve]:
-    """Return the curves of points that are shown together. The sums are used up.
+    """Return the curves of points that are shown together. The sums cannot be used afterwards.
 
     Runs that stopped early keep their final value at the steps at which any point has a value.
     """

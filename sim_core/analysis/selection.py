@@ -5,9 +5,9 @@ by more than an allowance. The allowance grows with the variance of their differ
 with each replicate. The remaining points get another round, until one is left or the maximum is
 reached.
 
-`select_best` keeps no state. It replays all rounds from the stored scores, and looks at complete
-rounds only. An interruption therefore changes no decision, and a ranking can later find out what
-the selection has decided.
+`select_best` keeps no state. It replays all rounds from the stored scores, and considers only
+complete rounds. An interruption therefore changes no decision, and a ranking can later reconstruct
+the decisions of the selection.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class Race:
     metric: str
     """NAME, NAME:higher or NAME:lower."""
     within: float
-    """A point that is less far behind the best is as good an answer."""
+    """The indifference zone: a point less than this far behind the best is an equally good answer."""
     batch: int
     """Replicates of the first round."""
     maximum: int
@@ -47,7 +47,7 @@ class Race:
 
 
 def race_of(until: UntilConfig | None, batch: int) -> Race | None:
-    """Return the selection of the best point that a rule asks for, if it does."""
+    """Return the selection that a stopping rule requests, or None if it requests none."""
     if until is None or until.best is None or until.within is None:
         return None
     return Race(until.best, until.within, until.minimum or batch, until.maximum, until.step)
@@ -68,28 +68,30 @@ class Selection:
 def select_best(scores: Sequence[Mapping[int, float]], race: Race) -> Selection:
     """Replay a selection on each point's scores by replicate. Higher is better.
 
-    A point leaves when a score is not finite, because it then has no mean.
+    A point is dropped when one of its scores is not finite, because the point then has no mean.
 
     >>> scores = [{0: 1.0, 1: 1.1, 2: 0.9}, {0: 5.0, 1: 5.2, 2: 4.7}, {0: 6.0, 1: 4.0, 2: 5.0}]
     >>> select_best(scores, Race("score", within=1, batch=3, maximum=100))
     Selection(counts=[3, 6, 6], remaining=[1, 2], waiting=[1, 2])
     """
-    n = max(2, race.batch)
+    n_replicates = max(2, race.batch)
     remaining = list(range(len(scores)))
-    n_first = n
-    counts = [n] * len(scores)
+    n_first = n_replicates
+    counts = [n_replicates] * len(scores)
     series = list(map(_without_gaps, scores))
-    while not (waiting := [point for point in remaining if len(series[point]) < n]):
-        remaining = [point for point in remaining if np.isfinite(series[point][:n]).all()]
+    while not (waiting := [point for point in remaining if len(series[point]) < n_replicates]):
+        remaining = [
+            point for point in remaining if np.isfinite(series[point][:n_replicates]).all()
+        ]
         if len(remaining) > 1:
-            values = np.array([series[point][:n] for point in remaining])
+            values = np.array([series[point][:n_replicates] for point in remaining])
             stays = _can_win(values, n_first, len(scores), race)
             remaining = [point for point, keep in zip(remaining, stays, strict=True) if keep]
-        if len(remaining) <= 1 or n >= race.maximum:
+        if len(remaining) <= 1 or n_replicates >= race.maximum:
             break
-        n = min(n + (race.step or race.batch), race.maximum)
+        n_replicates = min(n_replicates + (race.step or race.batch), race.maximum)
         for point in remaining:
-            counts[point] = n
+            counts[point] = n_replicates
     return Selection(counts, remaining, waiting)
 
 
@@ -99,7 +101,7 @@ def _without_gaps(scores: Mapping[int, float]) -> Values:
 
 
 def _can_win(values: Values, n_first: int, n_points: int, race: Race) -> NDArray[np.bool_]:
-    """Return which of the points `[k, n]` no other leads by more than their allowance."""
+    """Return which of the points `[k, n]` trail no other point by more than the allowance."""
     n = values.shape[1]
     scale = scale_of(values)
     is_binary = are_events(np.abs(values).flat)
@@ -115,14 +117,14 @@ def _can_win(values: Values, n_first: int, n_points: int, race: Race) -> NDArray
         gaps = values[ahead] - values[point]
         lead = means[ahead] - means[point]
         variance = gaps[:, :n_first].var(axis=1, ddof=1)
-        # The first round may have missed an event. Later rounds then tell its variance.
+        # The first round may have missed an event. Later rounds then provide the variance.
         is_unknown = is_binary | (variance <= ROUNDING**2)
         if is_unknown.any():
             variance = np.where(
                 is_unknown, np.maximum(variance, gaps.var(axis=1, ddof=1)), variance
             )
         is_beaten = lead >= h_squared * variance / (2 * within * n) - within / 2
-        if not are_many(n):  # nothing is decided on the mere absence of variance
+        if not are_many(n):  # the absence of variance alone must not decide anything
             is_tie = np.abs(gaps).max(axis=1) <= ROUNDING
             is_beaten &= ~(is_tie | (is_flat[ahead] & is_flat[point]))
         stays[point] = not is_beaten.any()

@@ -1,4 +1,4 @@
-"""The series of stored runs, whatever their model, and the metrics that expressions make of them."""
+"""Read the series of stored runs of any model, and evaluate expressions on them."""
 
 from __future__ import annotations
 
@@ -40,25 +40,25 @@ from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
-# Series are read for as many runs at once as have so many values, within these bounds.
+# Series are read in groups of runs with about `VALUES_OF_RUNS` values, within these bounds.
 FEWEST_RUNS = 50
 MOST_RUNS = 1_000
 VALUES_OF_RUNS = 50_000
 
-# Courses are read for a sample of the runs: as many as have so many values, within these bounds.
+# Courses are read for a sample of runs with about `VALUES_OF_COURSES` values, within these bounds.
 FEWEST_COURSES = 24
 MOST_COURSES = 120
 VALUES_OF_COURSES = 100_000
 
 MAX_WITH_COURSES = 60
-"""This many metrics get courses. Any further ones stand for their last value."""
+"""At most this many metrics get courses. Any further metrics stand for their last value."""
 
 
 def series_of(
     ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
 ) -> Iterator[tuple[RunRecord, Series]]:
-    """Yield each run of one experiment with its series. `names` are those that are needed."""
-    n_values = max((max(r.ledger_rows, r.horizon) for r in records), default=0)
+    """Yield each run of one experiment with the series in `names`, or with all its series."""
+    n_values = max((max(run.ledger_rows, run.horizon) for run in records), default=0)
     n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // max(n_values, 1)))
     for first in range(0, len(records), n_runs):
         part = records[first : first + n_runs]
@@ -69,21 +69,29 @@ def series_of(
         if table is None:
             counts = count_names(part)
             needed = names if names is None or counts.isdisjoint(names) else {*names, *counts}
-            found = dict(read_series(ledger, horizons, needed))
+            series_by_run = dict(read_series(ledger, horizons, needed))
         else:
-            wanted = [c for c in table.columns.drop(["run", "step"]) if names is None or c in names]
-            found = {
-                int(rows["run"].iloc[0]): {c: by_step(rows["step"], rows[c]) for c in wanted}
+            wanted = [
+                column
+                for column in table.columns.drop(["run", "step"])
+                if names is None or column in names
+            ]
+            series_by_run = {
+                int(rows["run"].iloc[0]): {
+                    column: by_step(rows["step"], rows[column]) for column in wanted
+                }
                 for _, rows in table[table["step"] < table["run"].map(horizons)].groupby("run")
             }
         for record in part:
-            series = with_zero_counts(found.get(record.number, {}), record.details)
-            own = {name: each for name, each in series.items() if names is None or name in names}
-            yield record, converted_series(own, record.scales)
+            series = with_zero_counts(series_by_run.get(record.number, {}), record.details)
+            selected = {
+                name: values for name, values in series.items() if names is None or name in names
+            }
+            yield record, converted_series(selected, record.scales)
 
 
 def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str]:
-    """Return the stored name of each series of one experiment, by the names that users may write."""
+    """Return the stored name of each series of one experiment, by the name that users write."""
     if not records:
         return {}
     table = OwnEntries.of(stored_model(records[0].config["model"])).step_metrics(
@@ -98,7 +106,7 @@ def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str
 
 
 def length_of(record: RunRecord, series: Series) -> int:
-    """Return the steps until a run stopped: as its model says, or until its last value."""
+    """Return a run's length in steps: as its model reports, or else up to its last value."""
     if _knows_length(record):
         return min(int(record.details[LENGTH]), record.horizon)
     defined = [np.flatnonzero(~np.isnan(values)) for values in series.values()]
@@ -114,8 +122,9 @@ def with_expressions(
 ) -> list[RunRecord]:
     """Return the runs of one experiment with a metric for each expression among `names`.
 
-    A metric that the model reports wins over an expression with the same text. Names that are
-    neither are left to `expect_named`. Caveats are added to the `warnings` of the runs.
+    A metric that the model reports takes precedence over an expression with the same name. Names
+    that are neither are left for `expect_named` to reject. Caveats are added to the `warnings` of
+    the runs.
     """
     wanted = list(directed(names))
     reported = metric_names(records) if wanted else []
@@ -126,48 +135,53 @@ def with_expressions(
         wanted = [name for name in wanted if name not in reported]
     if not wanted:
         return list(records)
-    thresholds = {text: each for text in wanted if (each := parse_threshold(text))}
+    thresholds = {text: threshold for text in wanted if (threshold := parse_threshold(text))}
     if thresholds:
         others = [thresholds[text].metric if text in thresholds else text for text in wanted]
         return _with_thresholds(with_expressions(ledger, records, others), thresholds)
     ended = [record for record in records if record.metrics]
     stored = stored_series(ledger, ended)
     expressions = {
-        text: replace(found, series=stored[found.series], clock=stored.get(found.clock or ""))
+        text: replace(parsed, series=stored[parsed.series], clock=stored.get(parsed.clock or ""))
         for text in wanted
-        if (found := parse_expression(text, stored)) is not None
-        and found.series in stored
-        and (found.clock is None or found.clock in stored)
+        if (parsed := parse_expression(text, stored)) is not None
+        and parsed.series in stored
+        and (parsed.clock is None or parsed.clock in stored)
     }
     rest = [text for text in wanted if text not in (*expressions, LENGTH)]
     if rest and any(descriptions(record.details) for record in ended):
         from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
 
         records = TableMetrics(ledger.workspace, records).added(rest)
-    needs_length = LENGTH in wanted or any(each.window for each in expressions.values())
+    needs_length = LENGTH in wanted or any(expression.window for expression in expressions.values())
     needs_all = needs_length and not all(map(_knows_length, ended))
-    used = {name for each in expressions.values() for name in (each.series, each.clock) if name}
+    used = {
+        name
+        for expression in expressions.values()
+        for name in (expression.series, expression.clock)
+        if name
+    }
     needed = None if needs_all else used
     read = ((run, {}) for run in ended) if needed == set() else series_of(ledger, ended, needed)
     columns = MetricColumns()
     values: dict[int, RunMetrics] = {}
     caveats: dict[int, list[Doubt]] = {}
     for record, series in read:
-        own, doubts = _evaluate(expressions, record, series)
+        results, doubts = _evaluate(expressions, record, series)
         if LENGTH in wanted:
-            own[LENGTH] = float(length_of(record, series))
-        values[record.number] = columns.add(own)
+            results[LENGTH] = float(length_of(record, series))
+        values[record.number] = columns.add(results)
         if doubts:
             caveats[record.number] = doubts
-    counts = Counter(caveat for own in caveats.values() for caveat in own)
+    counts = Counter(caveat for run_caveats in caveats.values() for caveat in run_caveats)
     counted = {
-        c: replace(c, message=f"{c.message} in {n:,} of {len(ended):,} runs")
-        for c, n in counts.items()
+        caveat: replace(caveat, message=f"{caveat.message} in {count:,} of {len(ended):,} runs")
+        for caveat, count in counts.items()
     }
     runs = with_metrics(records, lambda record: values.get(record.number, {}))
-    for place, run in enumerate(runs):
+    for index, run in enumerate(runs):
         if run.number in caveats:
-            runs[place] = run.with_warnings([counted[c] for c in caveats[run.number]])
+            runs[index] = run.with_warnings([counted[caveat] for caveat in caveats[run.number]])
     return runs
 
 
@@ -175,62 +189,70 @@ def _with_thresholds(
     records: Sequence[RunRecord], thresholds: Mapping[str, Threshold]
 ) -> list[RunRecord]:
     known = metric_names(records)
-    thresholds = {text: each for text, each in thresholds.items() if each.metric in known}
+    thresholds = {
+        text: threshold for text, threshold in thresholds.items() if threshold.metric in known
+    }
 
     def events(run: RunRecord) -> Metrics:
         if not run.metrics:
             return {}
-        return {text: x.evaluate(run.metrics.get(x.metric)) for text, x in thresholds.items()}
+        return {
+            text: threshold.evaluate(run.metrics.get(threshold.metric))
+            for text, threshold in thresholds.items()
+        }
 
     return with_metrics(records, events)
 
 
 @lru_cache(maxsize=1_024)
-def _caveat(code: str, text: str, what: str) -> Doubt:
-    """Return a warning about an expression. All runs that it holds for share it."""
-    return Doubt(code, f"{text} {what}", (text,))
+def _caveat(code: str, text: str, problem: str) -> Doubt:
+    """Return a warning about an expression. It is cached, so that all affected runs share it."""
+    return Doubt(code, f"{text} {problem}", (text,))
 
 
 def _evaluate(
     expressions: Mapping[str, Expression], record: RunRecord, series: Series
 ) -> tuple[Metrics, list[Doubt]]:
-    """Return the value of each expression for one run, and what a reader must know about them."""
+    """Return the value of each expression for one run, and the warnings about those values."""
     horizon = record.horizon if record.horizon > 1 else None
-    found: Metrics = {}
+    results: Metrics = {}
     caveats = []
     length = max(1, length_of(record, series)) if expressions and horizon else 0
     for text, expression in expressions.items():
         if record.scales.get(expression.series, 1) is None:  # the warning on units says why
-            found[text] = None
+            results[text] = None
             continue
         values = series.get(expression.series, np.empty(0))
         if expression.clock is not None:
-            found[text] = expression.over_time(values, series.get(expression.clock, np.empty(0)))
-            if found[text] is None:
-                what = f"is undefined: {expression.clock} does not rise, or has another length,"
-                caveats.append(_caveat("undefined", text, what))
+            results[text] = expression.over_time(values, series.get(expression.clock, np.empty(0)))
+            if results[text] is None:
+                problem = f"is undefined: {expression.clock} does not rise, or has another length,"
+                caveats.append(_caveat("undefined", text, problem))
             continue
         if horizon is not None:
             values = np.concatenate(
                 [values[:length], np.full(max(0, length - len(values)), np.nan)]
             )
-        found[text] = expression.evaluate(values, horizon=horizon)
-        if found[text] is None:
+        results[text] = expression.evaluate(values, horizon=horizon)
+        if results[text] is None:
             reason = "meets the condition" if expression.condition else "has a value for it"
             caveats.append(_caveat("undefined", text, f"is undefined: no step {reason}"))
         elif expression.carries_forward(len(values), horizon):
-            what = "carries the final state forward after an early stop"
-            caveats.append(_caveat("carried-forward", text, what))
+            problem = "carries the final state forward after an early stop"
+            caveats.append(_caveat("carried-forward", text, problem))
         elif np.count_nonzero(~np.isnan(values)) == 1:
-            what = "comes from a single value, not from a series,"
-            caveats.append(_caveat("single-value", text, what))
-    return found, caveats
+            problem = "comes from a single value, not from a series,"
+            caveats.append(_caveat("single-value", text, problem))
+    return results, caveats
 
 
 def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return the runs, some with the course of each metric that is the last value of a series.
+    """Return the runs, with courses added to a sample of them.
 
-    In a study of interventions, courses begin with the first of them: the warm-up is no result.
+    A course is added for each metric that is the last value of a series.
+
+    In a study of interventions, courses begin at the first intervention, because the warm-up is not
+    a result.
     """
     ended = [record for record in records if record.metrics]
     if not ended or not OwnEntries.of(stored_model(ended[0].config["model"])).has_series:
@@ -246,62 +268,72 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     if not names:
         return list(records)
     courses: dict[int, dict[str, Course]] = {}
-    others = set[str]()
+    mismatched = set[str]()
     with_steps = set[str]()
     start = first_change(ended)
     for record, series in series_of(ledger, sample, set(names.values())):
-        own = courses[record.number] = {}
+        run_courses = courses[record.number] = {}
         for name, key in names.items():
             values = series.get(key, np.empty(0))
             after_change = np.where(np.arange(len(values)) < start, np.nan, values)
             course = course_of(after_change)
             if course:
-                own[name] = course
+                run_courses[name] = course
                 with_steps.update([name] if course.last_step > course.first_step else [])
-                others.update([] if _ends_with(record, name, values) else [name])
-    kept = with_steps - others
+                mismatched.update([] if _ends_with(record, name, values) else [name])
+    kept = with_steps - mismatched
     runs = list(records)
-    for place, run in enumerate(runs):
-        own = courses.get(run.number, {})
-        if own:
-            runs[place] = replace(run, courses={name: own[name] for name in own.keys() & kept})
+    for index, run in enumerate(runs):
+        run_courses = courses.get(run.number, {})
+        if run_courses:
+            runs[index] = replace(
+                run, courses={name: run_courses[name] for name in run_courses.keys() & kept}
+            )
     return runs
 
 
 def _sample(runs: Sequence[RunRecord], n: int) -> list[RunRecord]:
     """Return about `n` runs: the first replicates of points that are scattered over the experiment.
 
-    Every k-th point would not do, because in a grid those may all have one value of a factor.
+    Taking every k-th point would be biased, because in a grid those points may all have the same
+    value of a factor.
     """
     points: dict[str, list[RunRecord]] = {}
     for run in runs:
         points.setdefault(run.label, []).append(run)
-    every = list(points.values())
-    n_points = min(len(every), n // min(2, len(every[0])))  # two show whether replicates differ
-    chosen = np.random.default_rng(0).permutation(len(every))[:n_points]
-    return [run for index in sorted(chosen) for run in every[index][: n // n_points]]
+    point_runs = list(points.values())
+    n_points = min(len(point_runs), n // min(2, len(point_runs[0])))  # two reveal variation
+    chosen = np.random.default_rng(0).permutation(len(point_runs))[:n_points]
+    return [run for index in sorted(chosen) for run in point_runs[index][: n // n_points]]
 
 
 def _ends_with(record: RunRecord, metric: str, values: Values) -> bool:
-    """Return whether a metric belongs to a series. A model may report something else at its end."""
+    """Return whether a metric is the last value of a series.
+
+    A model may report a different value under the same name when it ends.
+    """
     last = record.details.get(LAST_COLLECTED, {}).get(metric, record.metrics.get(metric))
     return last is None or math.isclose(values[~np.isnan(values)][-1], last)
 
 
 def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
-    """Return the expression in a name, if it is about no series and the runs have tables."""
+    """Return the expression in a name, if it refers to no series and the runs have tables."""
     if "(" not in name or not any(descriptions(record.details) for record in records):
         return None
     threshold = parse_threshold(name)
     if threshold is not None:
         name = threshold.metric
     stored = stored_series(ledger, records)
-    found = parse_expression(name, stored)
-    return name if name not in stored and (found is None or found.series not in stored) else None
+    expression = parse_expression(name, stored)
+    return (
+        name
+        if name not in stored and (expression is None or expression.series not in stored)
+        else None
+    )
 
 
 def over_the_agents(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
-    """Return `cash.max` for `max(cash)`, if that is of agents and could be meant over the steps."""
+    """Return `cash.max` for `max(cash)`, if that is over agents but could mean over steps."""
     expression = _of_tables(ledger, records, name)
     if expression is None:
         return None
@@ -313,19 +345,25 @@ def over_the_agents(ledger: Ledger, records: Sequence[RunRecord], name: str) -> 
 def expect_named(
     ledger: Ledger, records: Sequence[RunRecord], names: Iterable[str], key: str = ""
 ) -> None:
-    """Check that runs with results have these metrics. `key` is the setting that names them.
+    """Check that the runs with results have these metrics.
+
+    Args:
+        ledger: The ledger of the runs.
+        records: The runs.
+        names: The names of metrics or expressions.
+        key: The setting that names the metrics, for error messages.
 
     Raises:
-        UserError: one is neither a metric nor an expression over a series.
+        UserError: a name is neither a metric nor an expression over a series.
     """
     names = directed(names)
     known = metric_names(records) if names else []
     for name in names:
-        of_tables = _of_tables(ledger, records, name)
-        if of_tables:
+        table_expression = _of_tables(ledger, records, name)
+        if table_expression:
             from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
 
-            TableMetrics(ledger.workspace, records).expect_steps(of_tables)
+            TableMetrics(ledger.workspace, records).expect_steps(table_expression)
         if not known or name in known:
             continue
         threshold = parse_threshold(name)

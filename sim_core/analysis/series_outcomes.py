@@ -1,20 +1,21 @@
 """Propose the outcomes of one series from its courses in some runs. `outcomes.py` lists the rules.
 
-All points must get the same outcomes, or they could not be compared. So the runs vote with their
-patterns, whichever point they belong to. A pattern needs only a quarter of the runs that change,
-since often only some points break out or cycle.
+All points must get the same outcomes, or they could not be compared. The runs therefore vote with
+their patterns, regardless of their point. A pattern needs only a quarter of the non-constant runs,
+since often only some points have an outbreak or a cycle.
 
 For example, `ill` makes one pulse and returns to 0 in 8 of 24 runs, and just dies out in the others.
 The proposal for all runs is `max(ill)`, with `argmax(ill)` as a further outcome. A `stock` that keeps
 fluctuating for 200 steps gets `mean(stock[100:])` and `std(stock[100:])`. The first half is left
 out, because it may still depend on how the run started. `_window` chooses that part.
 
-In a study of interventions, the courses begin with the first intervention, and no window begins
-before it.
+In a study of interventions, the courses begin at the first intervention, and no window begins
+earlier.
 
-A function may return a log with a row for each event, whose first column is the time. Each row holds
-until the next, so a mean over the rows would give a busy minute more weight than a quiet hour. That column
-is the *clock*. It gets no outcome, and means are weighted by it: `mean(present, over=time)`.
+A function may return a log with a row for each event, whose first column is the time. Each row is
+valid until the next, so a mean over the rows would give a busy minute more weight than a quiet
+hour. The time column is the *clock*. The clock gets no outcome, and means are weighted by it:
+`mean(present, over=time)`.
 """
 
 from __future__ import annotations
@@ -34,11 +35,14 @@ from quorumlab.sim_core.metrics.expressions import LENGTH, MAX_STEP
 from quorumlab.sim_core.metrics.outcomes import Outcome, Statistic
 
 COMMON = 0.25
-"""A pattern counts if this share of the changing runs has it. Often only some points break out or cycle."""
+"""A pattern counts if this share of the non-constant runs has it.
+
+Often only some points have an outbreak or a cycle.
+"""
 START_UP = 0.3
-"""A series begins with a transient if its halves differ by so many standard deviations, on average."""
+"""A series begins with a transient if its halves differ by this many SDs, on average."""
 STAYS_AWAY = 0.05
-"""After a pulse or a dip, the level matters too if this share of the way back is left."""
+"""After a pulse or a dip, the level also matters if this share of the return is missing."""
 MOST_OF_IT = 0.75
 """Runs have a common second half if most of them cover this share of the longest."""
 OVER_TIME = (Statistic.VALUE, Statistic.MEAN, Statistic.PEAK, Statistic.LOW)
@@ -54,7 +58,7 @@ class Proposal(NamedTuple):
 
 
 class Proposer:
-    """Knows the courses of the finished runs."""
+    """Proposes outcomes from the courses of the finished runs."""
 
     def __init__(self, runs: Sequence[RunRecord]) -> None:
         self._runs = runs
@@ -63,18 +67,20 @@ class Proposer:
             for metric, course in run.courses.items():
                 self.courses.setdefault(metric, []).append(course)
         self._has_changes = any(
-            course.pattern != Pattern.CONSTANT for own in self.courses.values() for course in own
+            course.pattern != Pattern.CONSTANT
+            for courses in self.courses.values()
+            for course in courses
         )
         self.start = first_change(runs)
         self._whole = "", "the whole run"
-        """All that the courses cover, as a slice and in words."""
+        """The steps that the courses cover, as a slice and in words."""
         if self.start:
             self._whole = f"[{self.start}:]", f"the steps from {self.start:,} on"
         self.horizons = {run.horizon for run in runs}
         self.is_table = self.horizons == {0}
         """Whether the runs are from another program's table, whose steps may be years or seconds."""
         self._are_lists = self.horizons == {1}
-        """Whether the series are lists that a function has returned, which need not be over time."""
+        """Whether the series are lists returned by a function, which need not be time series."""
         self.clock = self._clock() if self._are_lists else None
         """The series with the time of each row, if the rows are unevenly spaced in time."""
 
@@ -89,18 +95,25 @@ class Proposer:
 
     def _is_logged(self, metric: str) -> bool:
         """Return whether a series has a value for each time of the clock."""
-        pairs = (run.courses for run in self._runs if {metric, self.clock} <= run.courses.keys())
-        ends = [own[metric].last_step == own[str(self.clock)].last_step for own in pairs]
-        return bool(ends) and all(ends)
+        run_courses = (
+            run.courses for run in self._runs if {metric, self.clock} <= run.courses.keys()
+        )
+        same_ends = [
+            courses[metric].last_step == courses[str(self.clock)].last_step
+            for courses in run_courses
+        ]
+        return bool(same_ends) and all(same_ends)
 
     def proposal(self, metric: str) -> Proposal:
         """Return the outcomes that suit the pattern of a series."""
-        found = self._by_pattern(metric)
+        proposed = self._by_pattern(metric)
         if not self._is_logged(metric):
-            return found
-        # A spread over rows and the number of a row say nothing about a course over time.
-        further = [each for each in found.further if each.statistic in OVER_TIME]
-        first, further = ([*map(self._weighted, own)] for own in (found.first, further))
+            return proposed
+        # A spread over rows and a row number say nothing about behaviour over time.
+        further = [outcome for outcome in proposed.further if outcome.statistic in OVER_TIME]
+        first, further = (
+            [*map(self._weighted, outcomes)] for outcomes in (proposed.first, further)
+        )
         return Proposal(first, further)
 
     def _weighted(self, outcome: Outcome) -> Outcome:
@@ -120,18 +133,18 @@ class Proposer:
         if not changing:
             return Proposal([last._replace(is_minor=bool(courses) and self._has_changes)], [])
         votes = Counter(course.pattern for course in changing)
-        least = COMMON * len(changing)
-        fluctuates = votes[Pattern.FLUCTUATES] >= least
+        min_votes = COMMON * len(changing)
+        fluctuates = votes[Pattern.FLUCTUATES] >= min_votes
         level = list(self._of_fluctuation(metric, changing)) if fluctuates else [last]
         excursion = max(Pattern.PULSE, Pattern.DIP, key=votes.__getitem__)
-        # If every excursion returns to its start, its extreme says it all. Otherwise the level
-        # matters too, and comes first unless at least half of the changing runs make an excursion.
-        if votes[excursion] >= max(least, votes[Pattern.FLUCTUATES] / 2):
+        # If every excursion returns to its start, its extreme is sufficient. Otherwise the level
+        # also matters, and comes first unless at least half of the changing runs make an excursion.
+        if votes[excursion] >= max(min_votes, votes[Pattern.FLUCTUATES] / 2):
             extreme, time = (_of_pulse if excursion == Pattern.PULSE else _of_dip)(
                 metric, self.start
             )
             origin = float(excursion == Pattern.DIP)
-            if sum(abs(course.end_height - origin) > STAYS_AWAY for course in changing) < least:
+            if sum(abs(course.end_height - origin) > STAYS_AWAY for course in changing) < min_votes:
                 return Proposal([extreme], [time])
             if 2 * votes[excursion] < len(changing):
                 return Proposal(level[:1], [extreme, time])
@@ -139,7 +152,8 @@ class Proposer:
         if fluctuates and self._end_by_themselves(changing):
             return Proposal([last], level[:1])  # the state that has ended the run comes first
         if not fluctuates and len({run.metrics.get(metric) for run in self._runs}) == 1:
-            # All runs end alike, as when everyone has adopted. They can only differ on their way.
+            # All runs end at the same value, as when everyone has adopted. Only their paths can
+            # differ.
             return Proposal([_mean(metric, *self._whole), last], [])
         return Proposal(level[:1], level[1:])
 
@@ -147,7 +161,8 @@ class Proposer:
         window, span = self._window(courses)
         yield _mean(metric, window, span)
         if window and self.have_unequal_lengths(metric):
-            # A window repeats the final state of a run that has ended, which would look like calm.
+            # A window repeats the final state of a run that has ended, which would lower the
+            # spread.
             if _has_start_up(courses):
                 return
             window, span = self._whole
@@ -189,7 +204,7 @@ class Proposer:
         return window, f"the last {stop - middle:,} steps"
 
     def _end_by_themselves(self, courses: Sequence[Course]) -> bool:
-        """Return whether most runs end long before the longest, so that they have no common second half."""
+        """Return whether most runs end long before the longest, leaving no common second half."""
         if self._are_lists or len(self.horizons) > 1:
             return False
         first = min(course.first_step for course in courses)
@@ -228,7 +243,7 @@ def _of_dip(metric: str, start: int) -> tuple[Outcome, Outcome]:
 
 
 def _from_step(metric: str, start: int) -> tuple[str, str, str]:
-    """Return a series from a step on: in an expression, in words, and the words for its start."""
+    """Return a series from a step on, as an expression and in words, and its start in words."""
     if not start:
         return metric, metric, ""
     since = f" from step {start:,} on"

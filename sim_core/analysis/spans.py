@@ -14,14 +14,14 @@ if TYPE_CHECKING:
 
 
 class Spans(NamedTuple):
-    """Steps from 0 on, in spans of one width. The last span may be shorter."""
+    """Steps from 0 on, divided into spans of equal width. The last span may be shorter."""
 
     n_steps: int
     width: int
 
     @classmethod
     def of(cls, n_steps: int, most: int) -> Spans:
-        """Return the narrowest spans of which there are at most `most`."""
+        """Divide the steps into at most `most` spans that are as narrow as possible."""
         return cls(n_steps, max(1, -(-n_steps // max(1, most))))
 
     @property
@@ -56,7 +56,7 @@ class Spans(NamedTuple):
 
 
 def span_notes(width: int, what: str = "steps") -> list[str]:
-    """Return a line that tells readers of the spans, or none if nothing was averaged."""
+    """Return a note that explains the spans, or an empty list if nothing was averaged."""
     return [f"values are means over spans of {width:,} {what}"] if width > 1 else []
 
 

@@ -1,4 +1,4 @@
-"""Whether something has become slower. Benchmarks of users' models and of quorumlab ask this alike."""
+"""Test for a slowdown. Benchmarks of users' models and of quorumlab itself share this test."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ ALPHA = 0.05
 
 
 class Verdict(StrEnum):
-    """What the interval of a change says."""
+    """The conclusion from the confidence interval of a change."""
 
     FASTER = "faster"
     SLOWER = "slower"
-    """Significantly, and by more than the threshold."""
+    """Significantly slower, and by more than the threshold."""
     WITHIN = "within the threshold"
     UNDECIDED = "undecided"
     """A slowdown beyond the threshold is neither shown nor ruled out."""
@@ -34,13 +34,13 @@ class Change:
     ratio: float
     low: float
     high: float
-    """Infinite if the samples are too few for an interval."""
+    """Infinite if there are too few samples for an interval."""
     n: int
     threshold: float
 
     @property
     def verdict(self) -> Verdict:
-        """What the interval says."""
+        """The conclusion from the confidence interval."""
         if self.low > 1 and self.ratio > 1 + self.threshold:
             return Verdict.SLOWER
         if self.high < 1:
@@ -51,7 +51,9 @@ class Change:
     def figures(self) -> str:
         """The ratio and its interval in words."""
         is_faster = self.verdict == Verdict.FASTER
-        ratio, low, high = (1 / x if is_faster else x for x in (self.ratio, self.low, self.high))
+        ratio, low, high = (
+            1 / value if is_faster else value for value in (self.ratio, self.low, self.high)
+        )
         digits = 2 if ratio < 2 else 1 if ratio < 20 else 0
         adjective = "fast" if is_faster else "long"
         text = f"{ratio:,.{digits}f} times as {adjective}"
@@ -79,9 +81,16 @@ def change_of(
     threshold: float = THRESHOLD,
     alpha: float = ALPHA,
 ) -> Change:
-    """Compare times by a t test of their logarithms: a paired one, or else Welch's.
+    """Compare times with a paired or Welch's t test of their logarithms.
 
     Logarithms give a ratio with an interval. A rank test could never be significant with three samples.
+
+    Args:
+        new: The new times.
+        old: The old times.
+        is_paired: Whether the times are paired. If not, Welch's test is used.
+        threshold: The smallest relative slowdown that counts.
+        alpha: The significance level.
 
     >>> print(change_of([1.0, 2.1, 2.9], [3.0, 6.0, 9.0], is_paired=True))
     3.0 times as fast (2.7 to 3.3)
@@ -90,11 +99,13 @@ def change_of(
     if min(*new, *old) <= 0:  # a difference of two noisy times
         ratio = float(np.median(new) / np.median(old)) if np.median(old) > 0 else math.nan
         return Change(ratio, 0.0, math.inf, n, threshold)
-    found = difference_of(
+    log_difference = difference_of(
         np.log(new), np.log(old), is_paired=is_paired, alpha=alpha, is_binary=False
     )
-    middle = found.difference or 0.0
-    if found.sd is None:
+    middle = log_difference.difference or 0.0
+    if log_difference.sd is None:
         return Change(math.exp(middle), 0.0, math.inf, n, threshold)
-    low, high = (middle if end is None else end for end in (found.ci_low, found.ci_high))
+    low, high = (
+        middle if end is None else end for end in (log_difference.ci_low, log_difference.ci_high)
+    )
     return Change(math.exp(middle), math.exp(low), math.exp(high), n, threshold)
