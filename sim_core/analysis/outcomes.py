@@ -12,7 +12,7 @@ metric gets *outcomes* that suit its behaviour in the runs (see `courses.py`):
     it is a list of observations                    their mean and standard deviation
     it is logged with the time of each event        its mean over time
     it has a value for each agent                   their mean and standard deviation
-    it is missing in some runs of a point           the share of such runs, and its value in the rest
+    it is missing in some runs of a point           the share of such runs, and its value elsewhere
     it is a string or an enum                       the share of each value (`categories.py`)
     runs end early                                  their length, and the share of such runs
     it repeats a setting, or alone never changes    its value, as a minor outcome

@@ -161,11 +161,11 @@ def collect_results(
     Args:
         ledger: The ledger that holds the experiment.
         name: The name of the experiment.
-        executions: Information on how runs were executed, as for `run_records`.
+        executions: The work that the current command did on each run, by run key.
         metrics: Names of metrics. The expressions among them are evaluated.
-        units: The units to convert the metrics to, as for `run_records`.
-        with_series: Passed to `run_records`.
-        outcomes: The named outcomes to compute, as for `run_records`.
+        units: The units to convert to. By default, they are chosen from this experiment's runs.
+        with_series: Whether to read the `courses`, which only verdicts need.
+        outcomes: Named outcomes that replace those in the experiment's settings.
     """
     experiment = ledger.experiment(name)
     assert experiment is not None

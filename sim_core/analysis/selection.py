@@ -37,7 +37,7 @@ class Race:
     metric: str
     """NAME, NAME:higher or NAME:lower."""
     within: float
-    """The indifference zone: a point less than this far behind the best is an equally good answer."""
+    """A point that trails the best by less than this amount is an equally good answer."""
     batch: int
     """Replicates of the first round."""
     maximum: int

@@ -78,7 +78,7 @@ class Proposer:
             self._whole = f"[{self.start}:]", f"the steps from {self.start:,} on"
         self.horizons = {run.horizon for run in runs}
         self.is_table = self.horizons == {0}
-        """Whether the runs are from another program's table, whose steps may be years or seconds."""
+        """Whether the runs are from another program's table. Its steps may be years or seconds."""
         self._are_lists = self.horizons == {1}
         """Whether the series are lists returned by a function, which need not be time series."""
         self.clock = self._clock() if self._are_lists else None

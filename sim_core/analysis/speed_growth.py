@@ -10,9 +10,12 @@ import numpy as np
 from quorumlab.sim_core.analysis.intervals import Interval, interval
 
 MIN_RANGE = 2
-"""The largest size must be this many times the smallest."""
+"""The largest size must be at least this many times the smallest."""
 BENT = 0.15
-"""The exponent of the two largest sizes is mentioned if its interval is this far from that of all."""
+"""The exponent of the two largest sizes is reported if it differs from the overall exponent.
+
+The overall exponent must lie at least this far outside the interval for the two largest sizes.
+"""
 
 
 @dataclass(frozen=True)
@@ -38,9 +41,9 @@ class Growth:
         return text
 
 
-def _in_words(found: Interval) -> str:
-    ends = "" if found.ci_low is None else f" ({found.ci_low:.2f} to {found.ci_high:.2f})"
-    return f"{found.mean:.2f}{ends}"
+def _in_words(exponent: Interval) -> str:
+    ends = "" if exponent.ci_low is None else f" ({exponent.ci_low:.2f} to {exponent.ci_high:.2f})"
+    return f"{exponent.mean:.2f}{ends}"
 
 
 def growth_of(
@@ -48,7 +51,8 @@ def growth_of(
 ) -> Growth | None:
     """Return the growth, if the points differ in one size. `times` is `[n_points, n_turns]`.
 
-    Each turn gives a slope of its own, so a machine that changes its speed between turns does no harm.
+    Each turn gives its own slope, so the result is unaffected if the machine changes its speed
+    between turns.
 
     >>> growth_of([{"n": 10}, {"n": 100}], [[1.0, 2.0], [100.0, 200.0]]).exponent.mean
     2.0
@@ -58,15 +62,19 @@ def growth_of(
         return None
     (key,) = keys
     given = [point.get(key) for point in values]
-    sizes = [float(x) for x in given if isinstance(x, int | float) and not isinstance(x, bool)]
+    sizes = [
+        float(value)
+        for value in given
+        if isinstance(value, int | float) and not isinstance(value, bool)
+    ]
     if len(sizes) < len(given) or min(sizes) <= 0 or max(sizes) < MIN_RANGE * min(sizes):
         return None
     order = np.argsort(sizes)
-    x = np.log(sizes)[order]
-    y = np.log(times)[order]
+    log_sizes = np.log(sizes)[order]
+    log_times = np.log(times)[order]
 
     def slopes(part: slice) -> Interval:
-        found = np.polyfit(x[part], y[part], 1)[0].round(12)
-        return interval(found.tolist(), is_binary=False)
+        turn_slopes = np.polyfit(log_sizes[part], log_times[part], 1)[0].round(12)
+        return interval(turn_slopes.tolist(), is_binary=False)
 
     return Growth(key, sorted(sizes), slopes(slice(None)), slopes(slice(-2, None)))

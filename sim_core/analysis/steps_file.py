@@ -21,7 +21,9 @@ from quorumlab.sim_core.system.folders.workspace import writing_whole
 def write_steps(
     path: Path, read: Callable[[], Iterable[pd.DataFrame]], records: Sequence[RunRecord] = ()
 ) -> None:
-    """Write the frames that `read` yields, at least one, as one table with the settings of `records`.
+    """Write the frames from `read` as one table, with the settings of `records`.
+
+    `read` must yield at least one frame.
 
     Raises:
         FileWriteError: the disk is full or broken, or the folder cannot be written.
@@ -44,7 +46,7 @@ def _tables(frames: Iterable[pd.DataFrame]) -> Iterator[pa.Table]:
 def _write(
     file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table], records: Sequence[RunRecord]
 ) -> bool:
-    """Write tables until one has other columns; return whether all are written."""
+    """Write tables until one has a different schema. Return whether all were written."""
     swept = swept_settings(records, schema.names)
     (settings,) = _tables([swept])
     labels = pa.array(swept.index, pa.large_string())
@@ -75,7 +77,9 @@ def _common_schema(tables: Iterable[pa.Table]) -> pa.Schema:
 
 def _widened(table: pa.Table, schema: pa.Schema) -> pa.Table:
     names = set(table.schema.names)
-    columns = [table[f.name] if f.name in names else pa.nulls(len(table)) for f in schema]
+    columns = [
+        table[field.name] if field.name in names else pa.nulls(len(table)) for field in schema
+    ]
     return pa.table(columns, names=schema.names).cast(schema)
 
 
@@ -86,7 +90,9 @@ def read_steps(path: Path) -> Iterator[pd.DataFrame]:
         n_rows = 1 + VALUES_AT_ONCE // len(names)
         waiting: list[pa.RecordBatch] = []
         for batch in file.iter_batches(n_rows, columns=names, use_threads=False):
-            is_last = pc.and_(*(pc.equal(batch[c], batch[c][-1]) for c in ("run_id", "label")))
+            is_last = pc.and_(
+                *(pc.equal(batch[column], batch[column][-1]) for column in ("run_id", "label"))
+            )
             start = pc.index(is_last, True).as_py()
             if start:
                 yield _frame([*waiting, batch.slice(0, start)])

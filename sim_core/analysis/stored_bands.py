@@ -24,40 +24,52 @@ MAX_POINTS = 8
 MAX_STEPS = 1_000
 FEWEST_STEPS = 50
 MAX_VALUES = 5_000_000
-"""The most values of one series in memory. Beyond that, spans of steps are averaged; all runs are
-always used.
+"""The maximum number of values of one series in memory.
+
+Beyond that, spans of steps are averaged. All runs are always used.
 """
 MAX_SIZE = 1e150
 SAMPLED_RUNS = 200
-"""If so many runs, spread over all, have a single value, the metric is taken for no series."""
+"""A metric is not a series if this many evenly spread runs all have only a single value."""
 
 
 def with_bands(
     report: Report, ledger: Ledger, records: Sequence[RunRecord], time: TimeConfig
 ) -> Report:
-    """Return a report with the bands of its first series, at its baseline and the clearest points."""
-    ranked = (c.point for c in sorted(report.comparisons, key=by_p_value))
+    """Return a report with the bands of its first series.
+
+    The bands cover the baseline and the points with the most significant differences.
+
+    Args:
+        report: The comparison of the experiment.
+        ledger: The ledger of the runs.
+        records: The runs.
+        time: The experiment's time settings.
+    """
+    ranked = (comparison.point for comparison in sorted(report.comparisons, key=by_p_value))
     labels = set(list(dict.fromkeys([report.baseline, *ranked]))[:MAX_POINTS])
     runs = [record for record in records if record.state == "finished" and record.label in labels]
     stored = stored_series(ledger, runs[:MAX_POINTS])
     has_cost = meanings_of(records).has_cost
-    metrics = [*(c.metric for c in report.comparisons), *report.means]
-    behind = dict.fromkeys(series_behind(m, stored, has_cost=has_cost) for m in metrics)
-    found = (
+    metrics = [*(comparison.metric for comparison in report.comparisons), *report.means]
+    series_names = dict.fromkeys(
+        series_behind(metric, stored, has_cost=has_cost) for metric in metrics
+    )
+    candidates = (
         read_bands(ledger, runs, name, report.baseline, report.alpha, time)
-        for name in behind
+        for name in series_names
         if name
     )
     bands: list[Bands] = []
-    for each in filter(None, found):
-        bands.append(each)
+    for series_bands in filter(None, candidates):
+        bands.append(series_bands)
         if len(bands) == MAX_SERIES:
             break
     return replace(report, bands=tuple(sorted(bands, key=_is_total)))
 
 
 def _is_total(bands: Bands) -> bool:
-    """Return whether the curves never fall. When such curves differ is of less interest."""
+    """Return whether the curves never fall. The steps at which such curves differ matter less."""
     return not any((np.diff(values) < 0).any() for values in bands.percentiles.values())
 
 
@@ -73,21 +85,29 @@ def read_bands(
 
     Runs that stopped early keep their final value, and counts are cumulative. The seeds of one draw
     count as one pair.
+
+    Args:
+        ledger: The ledger of the runs.
+        runs: The finished runs.
+        name: The name of the series.
+        baseline: The label of the point that the other points are compared with.
+        alpha: The significance level of the difference bands.
+        time: The experiment's time settings.
     """
     key = stored_series(ledger, runs[:MAX_POINTS])[name]
     is_count = meanings_of(runs).of(name).is_count
-    most = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
+    max_steps = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
     n_steps = max(run.horizon for run in runs)
     if n_steps == 1:  # a function's lists may have any length
         n_steps = _longest(ledger, runs[:: max(1, len(runs) // SAMPLED_RUNS)], key)
         n_steps = _longest(ledger, runs, key) if n_steps > 1 else n_steps
     if n_steps < 2:
         return None
-    grid = Spans.of(n_steps, most)
+    grid = Spans.of(n_steps, max_steps)
     points: dict[str, dict[tuple[int, int], Values]] = {}
     draws: dict[str, dict[tuple[int, int], list[Values]]] = {}
-    for label, own in groupby(runs, lambda run: run.label):  # one experiment at a time
-        for run, series in series_of(ledger, list(own), [key]):
+    for label, point_runs in groupby(runs, lambda run: run.label):  # one experiment at a time
+        for run, series in series_of(ledger, list(point_runs), [key]):
             values = series.get(key, np.empty(0))
             values = np.nancumsum(values) if is_count else values
             curve = grid.means(_carried(values, length_of(run, series), run.horizon, n_steps))
@@ -95,18 +115,21 @@ def read_bands(
             draw = run.pairing if run.draw is None else (run.seed, run.draw)
             draws.setdefault(label, {}).setdefault(draw, []).append(curve)
     means = {
-        x: {k: c[0] if len(c) == 1 else np.mean(c, axis=0) for k, c in own.items()}
-        for x, own in draws.items()
+        label: {
+            draw: curves[0] if len(curves) == 1 else np.mean(curves, axis=0)
+            for draw, curves in point_draws.items()
+        }
+        for label, point_draws in draws.items()
     }
     return bands_of(name, grid, points, means, baseline, alpha, time)
 
 
 def _longest(ledger: Ledger, runs: Sequence[RunRecord], key: str) -> int:
-    return max(len(own.get(key, ())) for _, own in series_of(ledger, runs, [key]))
+    return max(len(series.get(key, ())) for _, series in series_of(ledger, runs, [key]))
 
 
 def _carried(values: Values, length: int, horizon: int, n_steps: int) -> Values:
-    """Return a value for each step. After an early stop, the final one stays until the horizon."""
+    """Return a value for each step, carrying the final value to the horizon after an early stop."""
     curve = np.full(n_steps, np.nan)
     curve[: len(values)] = np.where(np.abs(values) < MAX_SIZE, values, np.nan)[:n_steps]
     known = curve[~np.isnan(curve)]

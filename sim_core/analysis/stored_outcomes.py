@@ -21,20 +21,25 @@ def with_stored_outcomes(
     ledger: Ledger, runs: Sequence[RunRecord], kept: Sequence[Outcome] = ()
 ) -> list[RunRecord]:
     """Return the runs of one or more experiments with the same outcomes. See `with_outcomes`."""
-    runs = with_all_states(runs)  # those of all the experiments
+    runs = with_all_states(runs)  # the states of all the experiments
     if not any(run.courses for run in runs):
         runs = with_courses(ledger, runs)
     problems: list[str] = []
 
     def evaluate(names: Sequence[str]) -> list[RunMetrics]:
-        of_agents = [name for name in names if name.endswith(OF_AGENTS)]
-        found = with_expressions(ledger, runs, [name for name in names if name not in of_agents])
+        spread_names = [name for name in names if name.endswith(OF_AGENTS)]
+        evaluated = with_expressions(
+            ledger, runs, [name for name in names if name not in spread_names]
+        )
         try:
-            found = _with_spreads(ledger, found, of_agents)
-        except UserError as error:  # a lost table must not cost the whole answer
+            evaluated = _with_spreads(ledger, evaluated, spread_names)
+        except UserError as error:  # a lost table must not prevent the whole answer
             problems.append(f"The spread among agents is left out: {error}")
         columns = MetricColumns()
-        return [columns.add({n: r.metrics[n] for n in names if n in r.metrics}) for r in found]
+        return [
+            columns.add({name: run.metrics[name] for name in names if name in run.metrics})
+            for run in evaluated
+        ]
 
     chosen = with_outcomes(runs, evaluate, kept=kept)
     if not problems:
@@ -47,16 +52,19 @@ def with_stored_outcomes(
 def _with_spreads(
     ledger: Ledger, runs: Sequence[RunRecord], names: Sequence[str]
 ) -> list[RunRecord]:
-    """Return runs with those spreads that their tables give."""
-    found = with_expressions(ledger, runs, names)
+    """Return the runs with the standard deviations among agents that their tables provide."""
+    evaluated = with_expressions(ledger, runs, names)
     # Runs of early releases have no tables, and a lone agent has no spread.
-    lacking = {name for name in names if all(run.metrics.get(name) is None for run in found)}
+    lacking = {name for name in names if all(run.metrics.get(name) is None for run in evaluated)}
     if not lacking:
-        return found
+        return evaluated
     columns = MetricColumns()
     return [
         replace(
-            run, metrics=columns.add({k: v for k, v in run.metrics.items() if k not in lacking})
+            run,
+            metrics=columns.add(
+                {name: value for name, value in run.metrics.items() if name not in lacking}
+            ),
         )
-        for run in found
+        for run in evaluated
     ]

@@ -1,9 +1,10 @@
 """Read the runs of an experiment from the ledger, with all their metrics.
 
-The ledger has only what the model has reported, and what each run took in time and memory.
-`run_records` derives the rest whenever it reads, so a user can ask about `max(ill)` without running
-anything again. It converts the metrics to common units, evaluates the named outcomes and
-expressions, reads the courses of some runs, and adds `cost`. Thresholds on the cost come last, because they need it.
+The ledger holds only the values that the model has reported, and each run's use of time and memory.
+`run_records` derives everything else on each read, so a user can ask about `max(ill)` without
+running anything again. It converts the metrics to common units, evaluates the named outcomes and
+expressions, reads the courses of some runs, and adds `cost`. Thresholds on the cost come last,
+because they depend on the cost.
 """
 
 from __future__ import annotations
@@ -90,11 +91,22 @@ def run_records(
 ) -> list[RunRecord]:
     """Return the runs of an experiment in order of point and replicate.
 
-    They have the expressions that its settings name, those among `metrics`, and `length` if a
-    run stopped early. Their metrics are in one unit each; `units` are those of `shared_units`.
-    Without `with_series`, they have no `courses`, which only verdicts need. With `rows`, only
-    these runs are returned. `outcomes` take the place of those that its settings name, so that
-    experiments can be compared in the same ones.
+    The runs have the expressions that the experiment's settings name, the expressions among
+    `metrics`, and `length` if a run stopped early. Each metric has the same unit in all runs.
+
+    Args:
+        ledger: The ledger that holds the experiment.
+        name: The name of the experiment.
+        labels: The label of each point.
+        values: The swept values of each point.
+        executions: The work that the current command did on each run, by run key.
+        metrics: Names of metrics. The expressions among them are evaluated.
+        units: The units from `shared_units`. By default, they are chosen from these runs.
+        with_series: Whether to read the `courses`, which only verdicts need.
+        replicates: If given, only these replicates are read. It is ignored if `rows` is given.
+        rows: If given, only these runs are returned.
+        outcomes: Named outcomes that replace those in the experiment's settings, so that
+            experiments can be compared on the same outcomes.
     """
     # Imported here, because it needs `quorumlab[all]`.
     from quorumlab.sim_core.analysis.named_outcomes import with_named_outcomes
@@ -130,7 +142,7 @@ def run_records(
     maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)
     records: list[RunRecord] = []
     rows.reverse()
-    while rows:  # each part of the rows makes room for the next records
+    while rows:  # release the rows in parts, to free memory for the records
         part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
@@ -141,9 +153,15 @@ def run_records(
     late = dict(list(defined.items())[n_early:])
     records = with_named_outcomes(ledger, records, early)
     after_cost = {COST, *late} if weights else set()
-    on_cost = [n for n in named if (t := parse_threshold(n)) and t.metric in after_cost]
+    on_cost = [
+        metric
+        for metric in named
+        if (threshold := parse_threshold(metric)) and threshold.metric in after_cost
+    ]
     records = with_expressions(
-        ledger, records, [n for n in (*named, *parts) if n not in (COST, *late, *on_cost)]
+        ledger,
+        records,
+        [metric for metric in (*named, *parts) if metric not in (COST, *late, *on_cost)],
     )
     if with_series:
         records = with_courses(ledger, records)
@@ -163,15 +181,15 @@ def _own_section(experiment: Experiment, key: str) -> dict[str, Any]:
 
 
 def _n_before_cost(outcomes: Mapping[str, Definition]) -> int:
-    """Return how many outcomes come before the first that has the name of the cost, or uses it."""
-    for place, (name, definition) in enumerate(outcomes.items()):
+    """Return the number of outcomes before the first one that is named `cost` or uses the cost."""
+    for index, (name, definition) in enumerate(outcomes.items()):
         if COST in (name, *parse_formula(definition.formula).operands):
-            return place
+            return index
     return len(outcomes)
 
 
 class _RecordMaker:
-    """Makes the records of an experiment, so that they share all that they have in common."""
+    """Creates the records of an experiment, so that they share their common data in memory."""
 
     def __init__(
         self,
@@ -212,7 +230,7 @@ class _RecordMaker:
         return self._points[row.point]
 
     def record(self, row: RunRow, ledger_rows: int) -> RunRecord:
-        """Return the record of a run that has so many rows in the ledger."""
+        """Return the record of a run that has `ledger_rows` rows in the ledger."""
         executed = self._executions.get(row.run_key, REUSED)
         point = self._of_point(row)
         drawn = row.config.get(DRAWN)
@@ -258,13 +276,13 @@ class _RecordMaker:
 
 
 class _OfPoint(NamedTuple):
-    """What the runs of a point share."""
+    """The data that the runs of a point share."""
 
     values: dict[str, Any]
     settings: dict[str, Any]
-    """All settings of the experiment, as they hold at this point."""
+    """All settings of the experiment, with this point's values."""
     without_draw: dict[str, Any]
-    """The configuration of its runs."""
+    """The configuration of the point's runs, without the drawn values."""
     origin: PointOrigin
 
 
@@ -276,8 +294,8 @@ def _origin_of(experiment: Experiment, point: int) -> PointOrigin:
 def _settings_of(experiment: Experiment, point: int) -> dict[str, Any]:
     if point >= len(experiment.points):
         return experiment.config
-    own: dict[str, Any] = experiment.points[point].get("settings", {})
-    return experiment.config | own
+    point_settings: dict[str, Any] = experiment.points[point].get("settings", {})
+    return experiment.config | point_settings
 
 
 def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
@@ -293,7 +311,7 @@ def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
 
 
 def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Doubt]:
-    """Yield the warnings about a whole experiment, and those that its uncertain inputs came with."""
+    """Yield the warnings about a whole experiment, and those stored with its uncertain inputs."""
     name = experiment.name
     config = experiment.config
     n_open = sum(row.state not in ENDED for row in rows)
@@ -312,29 +330,29 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
         text = "an earlier release gave too few steps to {subjects}, so those results are wrong"
         yield Doubt("cut-short", text, tuple(labels), "Repeat the command that started it.")
     shared = shared_seed_doubt(config)
-    details = (model.details_for(_settings_of(experiment, r.point), r.details) for r in rows)
-    if shared and not any(each.get("uses_no_randomness") for each in details):
+    details = (model.details_for(_settings_of(experiment, row.point), row.details) for row in rows)
+    if shared and not any(run_details.get("uses_no_randomness") for run_details in details):
         yield shared
     yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
 
 
 def _seeds_of_points(experiment: Experiment, rows: Sequence[RunRow]) -> list[PointSeeds]:
-    """Return the points with their replicates, or none if each has only one."""
+    """Return the points with their replicates, or an empty list if each has only one."""
     if not any(row.replicate for row in rows):
         return []
-    of_points: dict[int, list[RunRow]] = {}
+    rows_by_point: dict[int, list[RunRow]] = {}
     for row in rows:
-        of_points.setdefault(row.point, []).append(row)
+        rows_by_point.setdefault(row.point, []).append(row)
     return [
-        PointSeeds(_settings_of(experiment, point), len(own), partial(_is_drawn, own))
-        for point, own in of_points.items()
+        PointSeeds(_settings_of(experiment, point), len(point_rows), partial(_is_drawn, point_rows))
+        for point, point_rows in rows_by_point.items()
     ]
 
 
 def _is_drawn(rows: Sequence[RunRow], key: str) -> bool:
     """Return whether the runs of a point differ in a setting."""
     first = stored_setting(rows[0].config, key)
-    return DRAWN in rows[0].config and any(stored_setting(r.config, key) != first for r in rows)
+    return DRAWN in rows[0].config and any(stored_setting(row.config, key) != first for row in rows)
 
 
 def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
@@ -346,12 +364,15 @@ def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
     warnings = {
         metric: Doubt(
             "infinite",
-            f"{metric} is infinite in {n:,} of {n_runs:,} runs. Its means leave these out",
+            f"{metric} is infinite in {count:,} of {n_runs:,} runs. Its means leave these out",
             (metric,),
         )
-        for metric, n in counts.items()
+        for metric, count in counts.items()
     }
-    return [r.with_warnings([warnings[m] for m in _infinite_metrics(r)]) for r in records]
+    return [
+        run.with_warnings([warnings[metric] for metric in _infinite_metrics(run)])
+        for run in records
+    ]
 
 
 def _infinite_metrics(record: RunRecord) -> list[str]:
@@ -366,10 +387,10 @@ def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
 
 
 def _add_costs(records: list[RunRecord], weights: Mapping[str, float]) -> None:
-    """Replace runs by those with the weighted sum of their metrics, which is undefined if a part is."""
+    """Add the weighted sum of metrics to each run, in place. It is undefined if any term is."""
     columns = MetricColumns()
     resources = {name for name in weights if name != COST and resources_behind(records[:1], name)}
-    for place, record in enumerate(records):
+    for index, record in enumerate(records):
         if not record.metrics:
             continue
         cost = 0.0
@@ -381,7 +402,7 @@ def _add_costs(records: list[RunRecord], weights: Mapping[str, float]) -> None:
             if value and name in resources:
                 measured += price * value
         metrics = columns.add({**record.metrics, COST: None if math.isnan(cost) else cost})
-        records[place] = replace(record, metrics=metrics, cost_of_resources=measured)
+        records[index] = replace(record, metrics=metrics, cost_of_resources=measured)
 
 
 def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
@@ -389,13 +410,13 @@ def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
     if not row.has_result:
         return {}
     seconds = row.wall_seconds
-    own = row.metrics
+    metrics = row.metrics
     for name, factor in scales.items():
-        value = own.get(name)
+        value = metrics.get(name)
         if value is not None:
-            own[name] = None if factor is None else converted(value, factor)
+            metrics[name] = None if factor is None else converted(value, factor)
     return {
-        **under_own_names(own, (*RESOURCES, COST) if has_cost else RESOURCES),
+        **under_own_names(metrics, (*RESOURCES, COST) if has_cost else RESOURCES),
         "steps_per_minute": row.timed_steps * 60 / seconds if seconds else None,
         "peak_rss_mb": row.peak_rss_mb,
         "cpu_seconds": row.cpu_seconds,

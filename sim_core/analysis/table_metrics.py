@@ -2,9 +2,10 @@
 
 Each run gives one value. The run is the unit of replication, never the row.
 
-The metric of a group is an ordinary name, such as `money.mean[side=east]`. `--group` only lists these
-names, so statistics, costs and searches need no code for groups. Groups use the table `final_agents`
-where there is one, because their means would otherwise not add up to the run's metric.
+The metric of a group is an ordinary name, such as `money.mean[side=east]`. `--group` only lists
+these names, so statistics, costs and searches need no code for groups. Groups use the table
+`final_agents` if it exists, because the group means would otherwise be inconsistent with the run's
+metric.
 """
 
 from __future__ import annotations
@@ -46,14 +47,14 @@ class TableMetric(NamedTuple):
 
     table: RunTables
     function: Expression
-    """Its `series` is the column."""
+    """The function to apply. Its `series` is the name of the column."""
     where: tuple[tuple[str, str], ...]
     over_steps: Expression | None = None
-    """If it is set, `function` gives a value for each step, and this one reduces them."""
+    """If set, `function` gives a value for each step, and this expression reduces those values."""
 
 
 def is_number(kind: pa.DataType) -> bool:
-    """Return whether a column has a mean."""
+    """Return whether a column type is numeric or Boolean, so that the column has a mean."""
     return bool(
         pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind)
     )
@@ -77,7 +78,7 @@ def _has_all_steps(part: Part) -> bool:
 
 
 def groups_in(column: pa.ChunkedArray) -> Any:
-    """Return the group of each row as text, or None."""
+    """Return the group of each row as a string, or None."""
     coded = column.combine_chunks().dictionary_encode(null_encoding="encode")
     texts = list(map(_group_of, coded.dictionary.to_pylist()))
     return np.array(texts, dtype=object)[coded.indices.fill_null(0).to_numpy()]
@@ -92,7 +93,7 @@ def _group_of(value: object) -> str | None:
 
 
 def _as_group(text: str, kind: pa.DataType) -> str:
-    """Return a value that the user has typed as `groups_in` writes it."""
+    """Convert a value that the user has typed to the form that `groups_in` produces."""
     if pa.types.is_boolean(kind):
         return {"0": "False", "1": "True"}.get(text, text.capitalize())
     return re.sub(r"(\.\d*[1-9])0+$|\.0*$", r"\1", text) if is_number(kind) else text
@@ -105,16 +106,19 @@ class TableMetrics:
         self._records = records
         self._workspace = workspace
         self._known_groups: dict[tuple[str, str], set[str | None]] = {}
-        names = table_names(r for r in records if r.state == State.FINISHED)
+        names = table_names(run for run in records if run.state == State.FINISHED)
         self._tables = {name: RunTables(workspace, records, name, at_end=True) for name in names}
 
     def parse(self, text: str) -> TableMetric | None:
         """Return the metric of that name, or None if no table has its column.
 
         Raises:
-            UserError: several tables have the column, it has no numbers, or the group is no column.
+            UserError: several tables have the column, the column is not numeric, or the group is
+                not a column.
         """
-        columns = {re.escape(n) for table in self._tables.values() for n in table.schema.names}
+        columns = {
+            re.escape(column) for table in self._tables.values() for column in table.schema.names
+        }
         known = rf"(?s)(.+?)\[({'|'.join(sorted(columns, reverse=True))})=(.*)\]"  # may have [ or =
         grouped = re.fullmatch(known, text) or IN_GROUP.fullmatch(text)
         name = grouped[1] if grouped else text
@@ -140,12 +144,12 @@ class TableMetrics:
                 f"--metric {function.series}.count --group {column}"
             )
         if grouped:
-            by = self._group_column(table, grouped[2])
-            where += ((by, _as_group(grouped[3], table.schema.field(by).type)),)
+            group_column = self._group_column(table, grouped[2])
+            where += ((group_column, _as_group(grouped[3], table.schema.field(group_column).type)),)
         return TableMetric(table, replace(function, series=column), where, over_steps)
 
     def expect_steps(self, name: str) -> None:
-        """Check that a metric of agents is clear about its steps, and that the runs have kept them.
+        """Check that a metric of agents is unambiguous, and that the runs kept the steps it needs.
 
         Raises:
             UserError: the metric is ambiguous, or the runs have not kept their agents at every step.
@@ -168,7 +172,7 @@ class TableMetrics:
             )
 
     def plain_name(self, name: str) -> str | None:
-        """Return `cash.max` for `max(cash)`, if that could also be meant over the steps."""
+        """Return `cash.max` for `max(cash)`, if the latter could also mean over the steps."""
         metric = self.parse(name)
         if metric is None or metric.over_steps or not _has_history(metric.table):
             return None
@@ -186,9 +190,11 @@ class TableMetrics:
                 if column:
                     return table, column, ()
         owners = [
-            k
-            for k, table in self._tables.items()
-            if k != "model" and not k.endswith(FINAL_AGENTS) and _column(table, name)
+            table_name
+            for table_name, table in self._tables.items()
+            if table_name != "model"
+            and not table_name.endswith(FINAL_AGENTS)
+            and _column(table, name)
         ]
         if len(owners) > 1 and "agents" not in owners:
             raise UserError(
@@ -197,10 +203,10 @@ class TableMetrics:
         if owners:
             table = self._tables["agents" if "agents" in owners else owners[0]]
             return table, _column(table, name), ()
-        kind, _, own = name.partition(".")
+        kind, _, attribute = name.partition(".")
         agents = self._tables.get("agents")
-        if agents and _column(agents, own) and kind in self._values(agents, "agent_type"):
-            return agents, _column(agents, own), (("agent_type", kind),)
+        if agents and _column(agents, attribute) and kind in self._values(agents, "agent_type"):
+            return agents, _column(agents, attribute), (("agent_type", kind),)
         return None
 
     def _group_column(self, table: RunTables, name: str) -> str:
@@ -213,21 +219,21 @@ class TableMetrics:
         return column
 
     def _groups(self, table: RunTables, column: str) -> set[str | None]:
-        """Return the values of a column at the end, or more than `MAX_GROUPS` of them."""
+        """Return a column's values at the end. Reading stops beyond `MAX_GROUPS` values."""
         if (table.name, column) not in self._known_groups:
-            found = self._known_groups[table.name, column] = set()
+            groups = self._known_groups[table.name, column] = set()
             for part in table.parts if column in table.schema.names else ():
-                found.update(groups_in(last_rows(table, part, [column])[column]))
-                if len(found - {None}) > MAX_GROUPS:
+                groups.update(groups_in(last_rows(table, part, [column])[column]))
+                if len(groups - {None}) > MAX_GROUPS:
                     break
         return self._known_groups[table.name, column]
 
     def _values(self, table: RunTables, column: str) -> list[str]:
-        found = (text for text in self._groups(table, column) if text is not None)
-        return sorted(found, key=lambda text: (len(text) if text.isdecimal() else 0, text))
+        groups = (text for text in self._groups(table, column) if text is not None)
+        return sorted(groups, key=lambda text: (len(text) if text.isdecimal() else 0, text))
 
     def notes(self, names: Iterable[str]) -> list[str]:
-        """Say which rows the metrics of tables are made of."""
+        """Return notes on the rows from which the metrics of tables are computed."""
         notes = []
         for table, _, where, over_steps in filter(None, map(self.parse, names)):
             if not _has_agents(table):
@@ -249,7 +255,9 @@ class TableMetrics:
         return list(dict.fromkeys(notes))
 
     def by_group(self, metrics: Sequence[str], group: str) -> list[str]:
-        """Return each metric within each group, with its direction. By default, the means of a few columns.
+        """Return the name of each metric within each group, with its direction.
+
+        Without `metrics`, the means of a few columns are used.
 
         Raises:
             UserError: a metric does not come from a table, or its table has no such column.
@@ -274,82 +282,114 @@ class TableMetrics:
                     f"no row of the table {metric.table.name} has a value for {group} at the end "
                     "of a run"
                 )
-            names += [in_group(name, group, v) + (f":{better}" if better else "") for v in values]
+            names += [
+                in_group(name, group, value) + (f":{better}" if better else "") for value in values
+            ]
         return names
 
     def _usual(self, group: str) -> list[str]:
         table = next(
-            (t for k, t in self._tables.items() if k != "model" and _column(t, group)), None
+            (
+                candidate
+                for table_name, candidate in self._tables.items()
+                if table_name != "model" and _column(candidate, group)
+            ),
+            None,
         )
         if table is None:
             raise UserError(f"no table has the column {shown(group)}. {self._contents()}")
         prefix = "" if table.name == "agents" else f"{table.name}."
         numbers = [
-            c.name for c in table.schema if is_number(c.type) and c.name not in (*KEYS, group)
+            column.name
+            for column in table.schema
+            if is_number(column.type) and column.name not in (*KEYS, group)
         ]
-        return [f"{prefix}{n}.mean" for n in numbers[:MAX_BY_DEFAULT]] or [f"{prefix}{group}.count"]
+        return [f"{prefix}{name}.mean" for name in numbers[:MAX_BY_DEFAULT]] or [
+            f"{prefix}{group}.count"
+        ]
 
     def _contents(self) -> str:
         if not self._tables:
             return (
                 "These runs have no tables. If they are from before 0.4.0, run them with fresh=true"
             )
-        return "; ".join(f"{k} has {listed(t.schema.names[1:])}" for k, t in self._tables.items())
+        return "; ".join(
+            f"{name} has {listed(table.schema.names[1:])}" for name, table in self._tables.items()
+        )
 
     def added(self, names: Iterable[str]) -> list[RunRecord]:
-        """Return the runs with those of some metrics that their tables give.
+        """Return the runs with each of the named metrics that their tables provide.
 
         Raises:
             UserError: see `parse`, or a file is missing.
         """
-        metrics = {name: found for name in names if (found := self.parse(name))}
-        values: dict[int, Metrics] = {r.number: dict.fromkeys(metrics) for r in self._records}
+        metrics = {name: parsed for name in names if (parsed := self.parse(name))}
+        values: dict[int, Metrics] = {run.number: dict.fromkeys(metrics) for run in self._records}
         for table in self._tables.values():
-            own = {name: metric for name, metric in metrics.items() if metric.table is table}
-            grouping = {column for metric in own.values() for column, _ in metric.where}
-            for part in table.parts if own else ():
+            table_metrics = {
+                name: metric for name, metric in metrics.items() if metric.table is table
+            }
+            grouping = {column for metric in table_metrics.values() for column, _ in metric.where}
+            for part in table.parts if table_metrics else ():
                 rows = last_rows(
-                    table, part, [*grouping, *(m.function.series for m in own.values())]
+                    table,
+                    part,
+                    [*grouping, *(metric.function.series for metric in table_metrics.values())],
                 )
                 groups = {column: groups_in(rows[column]) for column in grouping}
-                values[part.run.number] |= {k: _value(m, rows, groups) for k, m in own.items()}
-            for name in (name for name, metric in own.items() if metric.over_steps):
+                values[part.run.number] |= {
+                    name: _value(metric, rows, groups) for name, metric in table_metrics.items()
+                }
+            for name in (name for name, metric in table_metrics.items() if metric.over_steps):
                 history = RunTables(self._workspace, self._records, table.name)
                 for part, last in zip(history.parts, table.parts, strict=True):
-                    values[part.run.number][name] = _over_steps(own[name], history, part, last)
-            totals = {k: 0.0 for k, m in own.items() if m.function.function in ("count", "sum")}
+                    values[part.run.number][name] = _over_steps(
+                        table_metrics[name], history, part, last
+                    )
+            totals = {
+                name: 0.0
+                for name, metric in table_metrics.items()
+                if metric.function.function in ("count", "sum")
+            }
             for run in table.empty:
                 values[run.number] |= totals
         return with_metrics(self._records, lambda run: values[run.number] if run.metrics else {})
 
 
 def _column(table: RunTables, name: str) -> str:
-    """Return the column that a user means, or nothing. The model's column goes before quorumlab's."""
-    return next((each for each in (PREFIX + name, name) if each in table.schema.names[1:]), "")
+    """Return the column that a user means, or an empty string. The model's column is preferred."""
+    return next(
+        (column for column in (PREFIX + name, name) if column in table.schema.names[1:]), ""
+    )
 
 
 def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part) -> float | None:
-    """Return a run's value from its collections and its agents at the end, without the initial state."""
+    """Return a run's value from its collections and final agents, without the initial state."""
     if metric.over_steps is None or not _has_all_steps(part):
         return None
     grouping = [column for column, _ in metric.where]
     columns = ["step", metric.function.series, *grouping]
     n_steps = part.run.details.get("length")
     rows = history.read(part, columns).sort_by("step")
-    at = rows["step"].to_numpy()
-    steps = _collected_steps(np.unique(at), part.stored.last_step or 0)
+    row_steps = rows["step"].to_numpy()
+    steps = _collected_steps(np.unique(row_steps), part.stored.last_step or 0)
     steps = steps[steps > 0] if n_steps else steps
-    starts = at.searchsorted(steps)
-    ends = at.searchsorted(steps, "right")
+    starts = row_steps.searchsorted(steps)
+    ends = row_steps.searchsorted(steps, "right")
     states = list(map(rows.slice, starts, ends - starts))
     if last.file != part.file:
         states.append(metric.table.read(last, columns))
-    series = [_value(metric, s, {name: groups_in(s[name]) for name in grouping}) for s in states]
+    series = [
+        _value(metric, state, {name: groups_in(state[name]) for name in grouping})
+        for state in states
+    ]
     return metric.over_steps.evaluate(np.array(series[-(n_steps or 0) :], dtype=float))
 
 
 def _collected_steps(with_rows: Any, last: float) -> Any:
-    """Add the collections after the last agent has gone, which have no rows, at the interval before.
+    """Add the steps of the empty collections after the last agent has gone.
+
+    These collections have no rows, so they are assumed to continue at the previous interval.
 
     >>> _collected_steps(np.array([0, 7]), 21).tolist()
     [0, 7, 14, 21]

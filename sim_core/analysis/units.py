@@ -1,8 +1,9 @@
-"""Bring the metrics of runs to one unit. The ledger keeps each number as it was printed.
+"""Convert each metric to a common unit. The ledger keeps each number as it was printed.
 
-A program may print "900 ms" in one run and "1.2 s" in the next. The unit is chosen when the runs are
-read, since no single run knows what the others will print. Here it is that of the first run, so the
-values become 900 and 1,200. If units do not convert, the metric is left out with a warning.
+A program may print "900 ms" in one run and "1.2 s" in the next. The unit is chosen when the runs
+are read, since no single run knows which units the others will print. In this example, the first
+run's unit is chosen, so the values become 900 and 1,200. If the units cannot be converted, the
+metric is left out with a warning.
 """
 
 from __future__ import annotations
@@ -30,35 +31,38 @@ if TYPE_CHECKING:
 
 Numbers = TypeVar("Numbers", float, "NDArray[np.float64]")
 Scales = Mapping[str, Fraction | None]
-"""What a run's stored numbers are multiplied by, by metric. None if they cannot be compared."""
+"""The factor for a run's stored numbers, by metric. None if they cannot be compared."""
 UNITS = "units"
 """Key in a run's details."""
 
 
 @dataclass(frozen=True)
 class Units:
-    """How the metrics of some runs become comparable. All keys are stored names of metrics."""
+    """The conversions that make runs comparable. All keys are stored names of metrics."""
 
     shown: dict[str, str] = field(default_factory=dict)
-    """The unit of each metric after the conversion, if it is a known one."""
+    """The unit of each metric after the conversion, if the unit is known."""
     factors: dict[str, dict[str, Fraction]] = field(default_factory=dict)
     """For each metric, the factor that converts each of its printed units."""
     conflicts: dict[str, list[str]] = field(default_factory=dict)
-    """Printed units that do not convert."""
+    """The printed units of each metric whose units cannot be converted."""
 
     def scales(self, row: RunRow) -> Scales:
-        """Return what must be done to the numbers of one of the runs."""
-        own = row.details.get(UNITS, {})
-        found = {name: each.get(own.get(name, ""), 1) for name, each in self.factors.items()}
-        converted = {name: Fraction(factor) for name, factor in found.items() if factor != 1}
+        """Return the conversion factors for the numbers of one run."""
+        printed_units = row.details.get(UNITS, {})
+        run_factors = {
+            name: by_unit.get(printed_units.get(name, ""), 1)
+            for name, by_unit in self.factors.items()
+        }
+        converted = {name: Fraction(factor) for name, factor in run_factors.items() if factor != 1}
         return {**converted, **dict.fromkeys(self.conflicts)}
 
     def warnings(self) -> list[str]:
-        """Return the sentences of `doubts`."""
+        """Return the messages of `doubts`."""
         return list(map(str, self.doubts()))
 
     def doubts(self) -> list[Doubt]:
-        """Return one warning on all metrics whose units do not convert, if there are any."""
+        """Return one warning about all metrics whose units cannot be converted, if any."""
         if not self.conflicts:
             return []
         named = [
@@ -78,9 +82,10 @@ class Units:
 def common_units(rows: Sequence[RunRow], declared: Mapping[str, Metric]) -> Units:
     """Choose a unit for each metric that runs have printed with one.
 
-    That is the declared unit, or else that of the first run, which more runs do not change.
+    The declared unit is preferred. Otherwise the first run's unit is used, so that adding runs does
+    not change the choice.
     """
-    found = Units()
+    units = Units()
     for name in dict.fromkeys(name for row in rows for name in row.details.get(UNITS, ())):
         numbers = [
             quantity(value, row.details.get(UNITS, {}).get(name, ""))
@@ -97,21 +102,23 @@ def common_units(rows: Sequence[RunRow], declared: Mapping[str, Metric]) -> Unit
         by_unit = common_factors(numbers, first)
         if by_unit is None:
             if not _are_remarks(words, wanted):
-                found.conflicts[name] = printed
+                units.conflicts[name] = printed
         elif to_wanted:
-            found.factors[name] = {u: factor * to_wanted[first] for u, factor in by_unit.items()}
-            found.shown[name] = wanted
+            units.factors[name] = {
+                unit: factor * to_wanted[first] for unit, factor in by_unit.items()
+            }
+            units.shown[name] = wanted
         else:
-            found.factors[name] = by_unit
+            units.factors[name] = by_unit
             is_converted = set(by_unit.values()) != {1}
             if is_converted or (is_known(first) and not wanted):
-                found.shown[name] = first
-    return found
+                units.shown[name] = first
+    return units
 
 
 def _are_remarks(words: Iterable[str], declared: str) -> bool:
-    """Return whether the user has declared a unit, and none of the printed words is one."""
-    return bool(declared) and not any(is_known(w) or factors([w], declared) for w in words)
+    """Return whether the user has declared a unit, and none of the printed words is a unit."""
+    return bool(declared) and not any(is_known(word) or factors([word], declared) for word in words)
 
 
 def converted(numbers: Numbers, factor: Fraction | None) -> Numbers:

@@ -1,11 +1,11 @@
 """The mathematics of uncertain inputs, on plain arrays with a value for each draw or run.
 
-A *draw* is one set of values of the inputs, and all points are run with the same draws. The modules
-here know nothing of runs or verdicts. `comparison/over_draws.py`, `comparison/tradeoffs.py` and
-`bands.py` give them their arrays.
+A *draw* is one set of values of the inputs, and all points are run with the same draws. These
+modules do not depend on runs or verdicts. `comparison/over_draws.py`, `comparison/tradeoffs.py` and
+`bands.py` supply the arrays.
 
 - `ranges`: the range of a difference, the chance of being the best, and percentiles.
-- `inputs`: which input causes the spread, and what knowing it would be worth.
+- `inputs`: which input causes the spread, and the value of information about that input.
 - `frontier`: which points are worth their cost, and at which price.
 - `simultaneous`: a confidence band for a whole curve.
 

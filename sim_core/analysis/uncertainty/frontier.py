@@ -1,4 +1,4 @@
-"""Points between two aims: which are dominated, and what each further gain costs."""
+"""Trade off two objectives: find the dominated points, and the cost of each additional gain."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ class Option(NamedTuple):
     dominated_by: str | None = None
     """A point that is at least as good in both, and better in one."""
     is_on_frontier: bool = False
-    """Whether it is the best at some price. A point that is not dominated may still never be."""
+    """Whether the point is the best at some price. Even an undominated point may never be best."""
     cost_per_unit: float | None = None
-    """The further cost of each unit gained over the point before it on the frontier."""
+    """The additional cost per unit gained, relative to the previous point on the frontier."""
 
 
 def options_of(means: Mapping[str, tuple[float, float]]) -> list[Option]:
-    """Return points by their cost, given the mean cost and gain of each.
+    """Return the points in order of cost, given the mean cost and gain of each.
 
     >>> found = options_of({"a": (0, 0), "b": (9, 1), "c": (10, 2), "d": (12, 1)})
     >>> [(o.dominated_by, o.is_on_frontier, o.cost_per_unit) for o in found]
@@ -51,11 +51,13 @@ def options_of(means: Mapping[str, tuple[float, float]]) -> list[Option]:
         while len(hull) > 1 and price(hull[-2], hull[-1]) > price(hull[-1], label):
             hull.pop()
         hull.append(label)
-    prices = {means[b]: price(a, b) for a, b in pairwise(hull)}
+    prices = {means[after]: price(before, after) for before, after in pairwise(hull)}
     best = {means[label] for label in hull}  # points with equal means share their place
     return [
-        Option(x, *means[x], winners.get(x), means[x] in best, prices.get(means[x]))
-        for x in ordered
+        Option(
+            label, *means[label], winners.get(label), means[label] in best, prices.get(means[label])
+        )
+        for label in ordered
     ]
 
 
@@ -68,9 +70,10 @@ def usual_prices(options: Sequence[Option], costs: Values, gains: Values) -> Val
 
 
 def by_price(costs: Values, gains: Values, prices: Values) -> tuple[Values, Values]:
-    """Return each point's chance of being best `[points, prices]`, and the value of information `[prices]`.
+    """Return each point's chance of being best, and the value of information, at each price.
 
-    `costs` and `gains` are `[points, draws]`. The best point has the highest price x gain - cost.
+    `costs` and `gains` are `[points, draws]`. The results are `[points, prices]` and `[prices]`.
+    The best point has the highest price x gain - cost.
     """
     chances = []
     values = []
@@ -84,24 +87,32 @@ def by_price(costs: Values, gains: Values, prices: Values) -> tuple[Values, Valu
 def price_interval(
     after: Values, before: Values, alpha: float, *, is_paired: bool
 ) -> tuple[float, float] | None:
-    """Return the confidence interval of the cost per unit gained (Fieller 1954); None for single runs.
+    """Return the confidence interval of the cost per unit gained (Fieller 1954).
 
-    Each point has its costs and gains `[2, runs]`. If the gain could be 0, the upper end is infinite.
+    The result is None for single runs. If the gain could be 0, the upper end is infinite.
+
+    Args:
+        after: The costs and gains of a point, as `[2, runs]`.
+        before: The costs and gains of the point that it is compared with, as `[2, runs]`.
+        alpha: The significance level.
+        is_paired: Whether the runs of the two points are paired.
     """
     from scipy.special import stdtrit
 
     samples = [after - before] if is_paired else [after, before]
-    n = min(each.shape[1] for each in samples)
+    n = min(sample.shape[1] for sample in samples)
     if n < 2:
         return None
-    scales = np.array([[scale_of(after[k], before[k])] for k in (0, 1)])
+    scales = np.array([[scale_of(after[row], before[row])] for row in (0, 1)])
     cost, gain = (after / scales).mean(axis=1) - (before / scales).mean(axis=1)
-    errors = sum(np.cov(each / scales) / each.shape[1] for each in samples)
-    (of_cost, shared), (_, of_gain) = np.asarray(errors) * stdtrit(n - 1, 1 - alpha / 2) ** 2
+    errors = sum(np.cov(sample / scales) / sample.shape[1] for sample in samples)
+    (cost_term, cross_term), (_, gain_term) = (
+        np.asarray(errors) * stdtrit(n - 1, 1 - alpha / 2) ** 2
+    )
     # The prices p at which cost - p x gain could be 0 are those with a p² - 2 b p + c <= 0.
-    a = gain**2 - of_gain
-    b = cost * gain - shared
-    c = cost**2 - of_cost
+    a = gain**2 - gain_term
+    b = cost * gain - cross_term
+    c = cost**2 - cost_term
     root = math.sqrt(max(b**2 - a * c, 0.0))
     unit = float(scales[0, 0] / scales[1, 0])
     if a > 0:

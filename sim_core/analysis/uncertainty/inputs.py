@@ -1,4 +1,4 @@
-"""Which input matters: its share of the variance, and what knowing it would be worth.
+"""Measure the importance of each input: its share of the variance, and its value of information.
 
 Both come from regressing the results on one input at a time (Strong, Oakley and Brennan 2014), so
 they need no further runs, and allow inputs that are correlated.
@@ -29,11 +29,11 @@ class Influence(NamedTuple):
     point: str
     baseline: str | None
     shares: dict[str, float]
-    """By key, the largest first. What they leave is due to interactions and chance."""
+    """The shares by key, the largest first. The remainder is due to interactions and chance."""
 
 
 class Information(NamedTuple):
-    """How much better the result would be, on average, if one chose the point after a look at the inputs."""
+    """The expected gain from choosing the point after the inputs have been observed."""
 
     metric: str
     perfect: float
@@ -43,13 +43,15 @@ class Information(NamedTuple):
 
 
 class Inputs:
-    """The drawn values of some draws, ready to explain results of the same draws."""
+    """The input values of some draws, prepared for regressing the results of the same draws."""
 
     def __init__(self, draws: Sequence[Mapping[str, Any]]) -> None:
         """Prepare a regression for each input that varies."""
         columns = {key: [drawn[key] for drawn in draws] for key in draws[0]}
         varying = {
-            k: column for k, column in columns.items() if any(v != column[0] for v in column)
+            key: column
+            for key, column in columns.items()
+            if any(value != column[0] for value in column)
         }
         self._bases = {key: _basis(column) for key, column in varying.items()}
 
@@ -60,31 +62,36 @@ class Inputs:
         centred = values / scale_of(values)
         n = len(values)
         centred = centred - centred.mean()
-        found = {}
+        variance_shares = {}
         for key, basis in self._bases.items():
             explained = float(((basis.T @ centred) ** 2).sum() / (centred**2).sum())
-            k = basis.shape[1]
+            n_columns = basis.shape[1]
             # This is the adjusted R², since k columns would fit some of the variance by luck alone.
-            found[key] = max(0.0, 1 - (1 - explained) * (n - 1) / max(n - k, 1))
-        return _largest_first(found)
+            variance_shares[key] = max(0.0, 1 - (1 - explained) * (n - 1) / max(n - n_columns, 1))
+        return _largest_first(variance_shares)
 
     def information(self, metric: str, scores: Values) -> Information:
-        """Return the value of information for the choice of the highest of the scores `[points, draws]`."""
+        """Return the value of information for picking the best score in `[points, draws]`."""
         gains = scores - scores[scores.mean(axis=1).argmax()]
         fitted = {key: gains @ basis @ basis.T for key, basis in self._bases.items()}
         partial = {key: max(0.0, float(fit.max(axis=0).mean())) for key, fit in fitted.items()}
         perfect = float(gains.max(axis=0).mean())
         return Information(
-            metric, perfect, _largest_first({k: min(v, perfect) for k, v in partial.items()})
+            metric,
+            perfect,
+            _largest_first({key: min(value, perfect) for key, value in partial.items()}),
         )
 
 
-def _largest_first(found: Mapping[str, float]) -> dict[str, float]:
-    return dict(sorted(found.items(), key=lambda pair: -pair[1]))
+def _largest_first(values: Mapping[str, float]) -> dict[str, float]:
+    return dict(sorted(values.items(), key=lambda pair: -pair[1]))
 
 
 def _basis(column: Sequence[Any]) -> Values:
-    """Return orthonormal columns `[draws, k]`: levels of a choice, or a line and a spline in the ranks."""
+    """Return an orthonormal basis `[draws, k]` for the regression on one input.
+
+    The basis spans the levels of a discrete input, or else a line and a spline in the ranks.
+    """
     from scipy.linalg import orth
 
     is_number = all(isinstance(value, int | float) for value in column)
@@ -106,7 +113,7 @@ def _basis(column: Sequence[Any]) -> Values:
 
 
 def factor_in_words(factor: Factor) -> str:
-    """Say which values a factor takes.
+    """Describe the values that a factor takes.
 
     >>> factor_in_words(Distribution(distribution="normal", mean=10, sd=1))
     'normal, 95 % from 8.04 to 11.96'
@@ -123,14 +130,21 @@ def factor_in_words(factor: Factor) -> str:
 
 
 def column_in_words(values: Sequence[Any]) -> str:
-    """Say which values a column of a table of draws has."""
+    """Describe the values in one column of a table of draws."""
     if not all(isinstance(value, int | float) for value in values):
         return f"one of {listed(sorted(set(map(str, values))))} in the {len(values):,} rows"
     return f"{_between(*central_range(np.array(values, np.float64)))} in the {len(values):,} rows"
 
 
 def _between(low: float, high: float) -> str:
-    digits = next((n for n in range(4, 12) if f"{low:.{n - 1}g}" != f"{high:.{n - 1}g}"), 4)
+    digits = next(
+        (
+            n_digits
+            for n_digits in range(4, 12)
+            if f"{low:.{n_digits - 1}g}" != f"{high:.{n_digits - 1}g}"
+        ),
+        4,
+    )
     texts = (
         f"{end:,.0f}" if abs(end) >= 10**digits else f"{end:.{digits}g}" for end in (low, high)
     )

@@ -22,7 +22,7 @@ class Spread(NamedTuple):
     sd_inputs: float | None = None
     """With several seeds per draw: the standard deviation that the inputs cause."""
     sd_chance: float | None = None
-    """The standard deviation that the model's own chance causes in a single run."""
+    """The standard deviation that the model's own randomness causes in a single run."""
 
 
 class Percentile(NamedTuple):
@@ -34,7 +34,7 @@ class Percentile(NamedTuple):
     n: int
     value: float
     ci_low: float | None
-    """None if the runs are too few to bound it on that side."""
+    """None if there are too few runs to bound the percentile on that side."""
     ci_high: float | None
 
 
@@ -73,7 +73,8 @@ def spread_of(values: Values, baseline: Values, alpha: float) -> Spread:
 def two_sources(draws: Sequence[Values]) -> tuple[float, float] | None:
     """Return the standard deviations between and within draws, given the runs of each draw.
 
-    That is a one-way analysis of variance. None if no two draws have two runs.
+    This is a one-way analysis of variance. The result is None unless at least two draws have two or
+    more runs.
     """
     draws = [runs for runs in draws if len(runs) > 1]
     if len(draws) < 2:
@@ -103,7 +104,9 @@ def are_best(scores: Values) -> np.ndarray[tuple[int, int], np.dtype[np.bool_]]:
 def percentile_of(
     values: Values, level: float, alpha: float = 0.05
 ) -> tuple[float, float | None, float | None]:
-    """Return a percentile, and two of the values that enclose the true one, whatever the distribution.
+    """Return a percentile and its distribution-free confidence interval.
+
+    Each end of the interval is one of the values.
 
     >>> percentile_of(np.arange(1.0, 101.0), 50)
     (50.5, 40.0, 61.0)
@@ -124,7 +127,7 @@ def percentile_of(
 
 
 def runs_for_percentile(level: float, alpha: float = 0.05) -> int:
-    """Return how many runs bound a percentile on both sides.
+    """Return the number of runs needed to bound a percentile on both sides.
 
     >>> runs_for_percentile(95)
     72
