@@ -1,9 +1,9 @@
 """Turn results and the description of a figure into a table with a row for each mark.
 
 All arithmetic of a figure happens here. The code that draws it (`plotting/` and `charts/`) only places the rows,
-so a picture cannot differ from its CSV file, and nothing here knows a library for drawing. The same tables
-serve a study's `figures`, `quorumlab plot`, `Results.plot`, the default charts over factors and over time,
-and the dashboard.
+so a picture cannot differ from its CSV file, and nothing here depends on a plotting library. The
+same tables serve a study's `figures`, `quorumlab plot`, `Results.plot`, the default charts over
+factors and over time, and the dashboard.
 
 Terms
 -----
@@ -36,6 +36,6 @@ of each cell by the mean at dose 0 and the same size, and averages these ratios 
        0    cases   1.00               10
        1    cases   0.64               10
 
-One rule holds for every kind: nothing is dropped or replaced in silence. A note says what is averaged or
-left out, and where something has no partner, such as a point without a control, the figure is refused.
+One rule holds for every kind: nothing is dropped or replaced silently. A note reports each average
+and each omission. If a counterpart is missing, such as a point's control, the figure is refused.
 """

@@ -1,4 +1,4 @@
-"""Decide which cells a figure has, and what happens to the factors that have no role.
+"""Select the cells of a figure, and handle the factors that have no role.
 
 A factor without a role is averaged only if it is *balanced*: every combination of the other factors has
 all its values. Otherwise two means could differ merely because they cover different mixes of points. Such
@@ -28,7 +28,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.runs.slices import in_words
 
 MAX_PANELS = 12
-"""The most values of one facet."""
+"""The maximum number of values of one facet."""
 MAX_FACETS = 2
 WITHOUT_SPARE_COLOUR = ("heatmap", "shares")
 
@@ -49,9 +49,9 @@ class Arrangement:
     apart: tuple[int, ...]
     """The factors that have a role only because they cannot be averaged."""
     notes: tuple[str, ...]
-    """What has been left out."""
+    """Notes on the omitted points."""
     title_of_color: str | None = None
-    """Replaces the words above the legend."""
+    """Replaces the title of the legend."""
 
     @property
     def shown(self) -> list[int]:
@@ -83,7 +83,7 @@ class Arrangement:
         return _groups(self.layout.codes, self.colors)
 
     def names(self, axes: Sequence[int]) -> str:
-        """Return the words for some factors, for a note."""
+        """Return the titles or names of the given factors, for a note."""
         factors = (self.layout.factors[axis] for axis in axes)
         return some([factor.title or factor.name for factor in factors])
 
@@ -95,7 +95,15 @@ def arrange(
     panels: Sequence[int] = (),
     kind: str | None = None,
 ) -> Arrangement:
-    """Return the arrangement of a layout, given the roles that were asked for and the figure's `kind`.
+    """Return the arrangement of a layout with the requested roles.
+
+    Args:
+        layout: The cells and their factors.
+        x: The index of the factor on the horizontal axis, or None.
+        colors: The indices of the factors that are requested as colours.
+        panels: The indices of the factors that are requested as facets.
+        kind: The kind of the figure. In `WITHOUT_SPARE_COLOUR`, an unbalanced factor becomes a
+            facet instead of a colour.
 
     Raises:
         UserError: A factor can neither be averaged nor get a role.
@@ -110,7 +118,9 @@ def arrange(
     panels = [axis for axis in panels if axis in varying]
     # A sample is balanced by chance.
     averaged = [
-        k for k in hidden if k in varying and (not layout.is_grid or _is_balanced(codes, k))
+        axis
+        for axis in hidden
+        if axis in varying and (not layout.is_grid or _is_balanced(codes, axis))
     ]
     n_curves = _groups(codes, [*colors, *panels]).max()
     apart = [
@@ -140,28 +150,32 @@ def is_beside_lines(layout: Layout, x: int) -> list[bool]:
 
 
 def _cells_over(layout: Layout, x: int | None, hidden: Sequence[int]) -> Codes:
-    """Return the cells to draw. A cell beside the lines of `x` must not bring a hidden factor's new value.
+    """Return the cells to draw.
 
-    If `a` and `b` are each swept around one base, the figure over `a` is thus the sweep of `a`.
+    A cell beside the lines of `x` is left out if it adds a new value of a hidden factor. If `a` and
+    `b` are each swept around one base, the figure over `a` is thus the sweep of `a`.
     """
-    every = np.arange(len(layout.labels))
+    all_cells = np.arange(len(layout.labels))
     if x is None:
-        return every
+        return all_cells
     is_beside = np.array(is_beside_lines(layout, x))
     if not is_beside.any():
-        return every
+        return all_cells
     codes = layout.codes
     on_lines = codes[np.concatenate(layout.blocks[x])]
     is_new = np.zeros(len(codes), dtype=bool)
     for axis in hidden:
         is_new |= ~np.isin(codes[:, axis], on_lines[:, axis])
-    return every[~(is_beside & is_new)]
+    return all_cells[~(is_beside & is_new)]
 
 
 def _part_of(layout: Layout, cells: Codes) -> Layout:
     if len(cells) == len(layout.labels):
         return layout
-    factors = (replace(f, values=tuple(f.values[cell] for cell in cells)) for f in layout.factors)
+    factors = (
+        replace(factor, values=tuple(factor.values[cell] for cell in cells))
+        for factor in layout.factors
+    )
     labels = tuple(layout.labels[cell] for cell in cells)
     return Layout(labels, tuple(factors), layout.is_grid, layout.has_own_names)
 
@@ -179,7 +193,9 @@ def _is_balanced(codes: Codes, axis: int) -> bool:
 
 def _expect_room(layout: Layout, panels: Sequence[int], apart: Sequence[int], kind: str) -> None:
     factors = [layout.factors[axis] for axis in apart]
-    if len(panels) + len(apart) > MAX_FACETS or any(len(f.levels) > MAX_PANELS for f in factors):
+    if len(panels) + len(apart) > MAX_FACETS or any(
+        len(factor.levels) > MAX_PANELS for factor in factors
+    ):
         raise UserError(
             f"kind: {kind} would mix points that have different values of "
             f"{some([factor.name for factor in factors])}. Select one value of each with `where`"
@@ -192,8 +208,8 @@ def _on_left_out(layout: Layout, drawn: Layout, x: int | None) -> tuple[str, ...
         return ()
     fixed = {
         factor.name: factor.levels[0]
-        for factor, whole in zip(drawn.factors, layout.factors, strict=True)
-        if len(factor.levels) == 1 < len(whole.levels)
+        for factor, original in zip(drawn.factors, layout.factors, strict=True)
+        if len(factor.levels) == 1 < len(original.levels)
     }
     points = "1 point" if n_left_out == 1 else f"{n_left_out:,} points"
     note = f"left out: {points} in which {layout.factors[x].name} is not swept"
@@ -201,19 +217,22 @@ def _on_left_out(layout: Layout, drawn: Layout, x: int | None) -> tuple[str, ...
 
 
 def _joined(factors: Sequence[Factor], codes: Codes) -> Factor:
-    """Return one factor for several. One that does not vary within the first's value is not named there.
+    """Combine several factors into one.
 
-    Its levels are in the order of the factors' own levels, and not in that of the cells.
+    A level's name omits the factors that are constant at that value of the first factor. The levels
+    are sorted by the original factors' levels, and not by the order of the cells.
     """
     rows = np.unique(codes, axis=0)
-    texts = []
+    level_names = []
     for row in rows:
         named = {0, *varying_axes(rows[rows[:, 0] == row[0]])}
-        texts.append(", ".join(_level_in_words(factors[k], row[k]) for k in sorted(named)))
-    if len(set(texts)) < len(texts):  # the strings have commas of their own
-        texts = [f"{text} ({number})" for number, text in enumerate(texts, 1)]
+        level_names.append(
+            ", ".join(_level_in_words(factors[axis], row[axis]) for axis in sorted(named))
+        )
+    if len(set(level_names)) < len(level_names):  # the strings have commas of their own
+        level_names = [f"{name} ({number})" for number, name in enumerate(level_names, 1)]
     title = ", ".join(filter(None, (factor.heading for factor in factors)))
-    return Factor(", ".join(factor.name for factor in factors), tuple(texts), title)
+    return Factor(", ".join(factor.name for factor in factors), tuple(level_names), title)
 
 
 def _level_in_words(factor: Factor, code: int) -> str:

@@ -40,11 +40,11 @@ class Axis:
     has_zero: bool = False
     least: float = -math.inf
     most: float = math.inf
-    """With `least`, the values that are possible. An interval that reaches beyond is cut there."""
+    """`least` and `most` bound the possible values. Intervals are clipped to these bounds."""
     detail_of: str = ""
-    """The heading, if the name only completes it, as "mean of the last 100 steps" does."""
+    """The heading, if the name is only a detail of it, such as "mean of the last 100 steps"."""
     is_titled: bool = False
-    """Whether the name is a title that the study has given, to which nothing is added."""
+    """Whether the name is a title from the study. Nothing is appended to such a title."""
 
     @property
     def full_name(self) -> str:
@@ -88,7 +88,13 @@ def full_title(metric: str, meanings: Meanings) -> str:
 
 
 def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = False) -> Axis:
-    """Return an axis for some values. If some are not positive, a logarithmic one is linear around 0.
+    """Return an axis for the values. A log axis is linear around 0 if any value is not positive.
+
+    Args:
+        name: The name of the axis.
+        values: The values to show. Values that are not finite are ignored.
+        is_log: Whether to use a logarithmic scale.
+        is_share: Whether the values cannot exceed 1.
 
     >>> axis = number_axis("ill", np.array([0, 3, 60_000]), is_log=True)
     >>> axis.scale, axis.ticks
@@ -107,8 +113,8 @@ def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = Fal
     high = float(values.max())
     if low > 0:
         return replace(linear, scale="log", ticks=_round_numbers(low, high), least=low / 2)
-    most = MOST_TICKS // 2 if low < 0 < high else MOST_TICKS
-    below, above = (_beyond_zero(smallest, end, most) for end in (-low, high))
+    max_ticks = MOST_TICKS // 2 if low < 0 < high else MOST_TICKS
+    below, above = (_beyond_zero(smallest, end, max_ticks) for end in (-low, high))
     ticks = (*(-tick for tick in reversed(below)), *([0.0] if high >= 0 else []), *above)
     return replace(linear, scale="symlog", linear_up_to=smallest, ticks=ticks)
 
@@ -140,19 +146,22 @@ def _even_steps(low: float, high: float) -> tuple[float, ...]:
         return (low,)
     power = math.floor(math.log10(high - low))
     for step in (digit * 10.0 ** (power - 1) for digit in (20, 10, 5, 2)):
-        places = range(math.ceil(low / step), math.floor(high / step) + 1)
-        if len(places) >= FEWEST_TICKS:
+        multiples = range(math.ceil(low / step), math.floor(high / step) + 1)
+        if len(multiples) >= FEWEST_TICKS:
             break
-    return tuple(float(f"{place * step:.12g}") for place in places)
+    return tuple(float(f"{multiple * step:.12g}") for multiple in multiples)
 
 
 def has_axis(factor: Factor) -> bool:
-    """Return whether a factor's values can stand at their true distances. Infinity cannot."""
+    """Return whether all values of a factor are finite numbers, which fit on a numeric axis."""
     return factor.is_number and all(map(math.isfinite, factor.levels))
 
 
 def factor_axis(factor: Factor, *, is_log: bool = False) -> Axis:
-    """Return the axis of a factor that `has_axis`. It is logarithmic if that spreads the values more evenly."""
+    """Return the axis of a factor for which `has_axis` is true.
+
+    The axis is logarithmic if `is_log` is set, or if that spreads the values more evenly.
+    """
     levels = np.array(factor.levels, dtype=np.float64)
     axis = number_axis(factor.heading, levels, is_log=is_log or _suits_logarithms(levels))
     # A 0 then stands about as far from the next value as that value from its own neighbour.
@@ -164,5 +173,8 @@ def _suits_logarithms(levels: Values) -> bool:
     if not len(levels) or levels[0] < 0 or levels[-1] / LOGARITHMIC < levels[0]:
         return False
     even = np.linspace(0, 1, len(levels))
-    plain, log = (abs((x - x[0]) / np.ptp(x) - even).mean() for x in (levels, np.log(levels)))
-    return bool(log < plain)
+    linear_error, log_error = (
+        abs((positions - positions[0]) / np.ptp(positions) - even).mean()
+        for positions in (levels, np.log(levels))
+    )
+    return bool(log_error < linear_error)

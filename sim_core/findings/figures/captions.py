@@ -1,4 +1,4 @@
-"""The caption of a figure. It holds what a picture for a paper leaves out: its heading and its notes."""
+"""Write a figure's caption, which holds the heading and notes that a paper's picture omits."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ def caption_of(tables: Sequence[FigureTable]) -> str:
         [*map(_without_mean_of_one, table.notes), *_on_scales(table), *_on_threshold(table)]
         for table in tables
     ]
-    shared = [note for note in notes[0] if all(note in own for own in notes)]
+    shared = [note for note in notes[0] if all(note in table_notes for table_notes in notes)]
     sentences += shared
-    for table, own in zip(tables, notes, strict=True):
-        rest = [note for note in own if note not in shared]
+    for table, table_notes in zip(tables, notes, strict=True):
+        rest = [note for note in table_notes if note not in shared]
         if rest:
             sentences.append(f"for {_quantities(table).rstrip(',')}: {'; '.join(rest)}")
     return " ".join(f"{_capitalised(sentence).rstrip('.,')}." for sentence in sentences)
@@ -36,13 +36,13 @@ def _without_mean_of_one(note: str) -> str:
 
 def _what(tables: Sequence[FigureTable]) -> str:
     first = tables[0]
-    found = first.arrangement
-    factors = found.layout.factors
+    arrangement = first.arrangement
+    factors = arrangement.layout.factors
     words = _joined(map(_quantities, tables))
-    across = [] if found.x is None else [factors[found.x].heading]
+    across = [] if arrangement.x is None else [factors[arrangement.x].heading]
     if not across and first.x_axis is not None and first.kind != "ecdf":
         across = [first.x_axis.full_name]
-    groups = [] if found.color is None else [found.color.heading]
+    groups = [] if arrangement.color is None else [arrangement.color.heading]
     if first.kind in ("map", "phases"):
         across += groups
         groups = []
@@ -50,7 +50,7 @@ def _what(tables: Sequence[FigureTable]) -> str:
         words += f" against {_joined(across)}"
     if any(groups):
         words = f"{words.rstrip(',')}, by {_joined(groups)}"
-    panels = _joined(factors[axis].heading for axis in found.panels)
+    panels = _joined(factors[axis].heading for axis in arrangement.panels)
     return f"{words.rstrip(',')}, in panels by {panels}" if panels else words
 
 
@@ -89,7 +89,7 @@ def _joined(words: Iterable[str]) -> str:
 
 
 def _capitalised(sentence: str) -> str:
-    """Return a sentence with a capital, unless it begins with a symbol such as `p` or `pH`, or a definition."""
+    """Capitalise a sentence, unless it starts with a definition or a symbol such as `p` or `pH`."""
     first, _, rest = sentence.partition(" ")
     is_word = first.rstrip(",:;").isalpha() and first.isascii() and first.islower()
     is_symbol = (len(first) == 1 and first != "a") or rest.startswith("= ")

@@ -5,8 +5,9 @@ exception is a factor in which the controls have a single value that no other po
 no treatment. Such a factor cannot be matched, so the figure's note names its value.
 
 For example, a grid has the doses 1 and 2 at the sizes 100 and 400, and its control has dose 0 and size
-100. With `relative_to: {part: control}`, the dose is not matched. The size is, and so the cells of size 400
-have no control, and the figure is refused. Dividing large towns by the small one would look like an effect.
+100. With `relative_to: {part: control}`, the dose is not matched. The size is matched, so the cells
+of size 400 have no control, and the figure is refused. Dividing large towns by the small one would
+look like an effect.
 """
 
 from __future__ import annotations
@@ -39,7 +40,14 @@ def controls_of(
     points: Sequence[PointResult],
     settings: Settings,
 ) -> Controls:
-    """Return the controls of some cells of a figure's layout. The controls may be any of the `points`.
+    """Return the control of each given cell.
+
+    Args:
+        figure: The figure, with `relative_to`.
+        layout: The layout of the figure.
+        cells: The indices of the cells in `layout` that need a control.
+        points: The points among which to look for the controls.
+        settings: The settings of each point, by label.
 
     Raises:
         UserError: Some cell has no control, or several.
@@ -66,7 +74,9 @@ def controls_of(
         )
     keys = list(map(key, _same_cells(layout, cells, whole)))
     pairs = zip(cells, keys, strict=True)
-    lacking = {layout.labels[cell]: own for cell, own in pairs if own not in partners}
+    lacking = {
+        layout.labels[cell]: cell_key for cell, cell_key in pairs if cell_key not in partners
+    }
     if lacking:
         names = _reasons(matched, list(lacking.values()), list(partners))
         raise UserError(
@@ -75,29 +85,35 @@ def controls_of(
             f"on {some(names)}, add its value to relative_to"
         )
     first = min(places)
-    values = {f.name: f.values[first] for f in unmatched if f.values[first] is not None}
+    values = {
+        factor.name: factor.values[first]
+        for factor in unmatched
+        if factor.values[first] is not None
+    }
     note = f"divided by the {figure.estimator or 'mean'} where {in_words(conditions | values)}"
-    return Controls([partners[own] for own in keys], note)
+    return Controls([partners[cell_key] for cell_key in keys], note)
 
 
 def _places_of_controls(
     whole: Layout, labels: set[str], conditions: dict[str, list[object]], settings: Settings
 ) -> set[int]:
-    """Return the cells of the controls. A shared point counts only as a cell of the part that is named."""
+    """Return the cells of the controls. A shared point counts only in the named part."""
     example = settings[whole.labels[0]]
     of_part = {key: values for key, values in conditions.items() if is_part(key, example)}
     return {
         place
         for place, (label, parts) in enumerate(zip(whole.labels, whole.parts, strict=True))
         if label in labels
-        and (not of_part or any(is_in_slice(dict.fromkeys(of_part, p), of_part) for p in parts))
+        and (
+            not of_part or any(is_in_slice(dict.fromkeys(of_part, part), of_part) for part in parts)
+        )
     }
 
 
 def _is_only_of_controls(factor: Factor, places: set[int]) -> bool:
-    own = {factor.values[place] for place in places}
-    others = {value for place, value in enumerate(factor.values) if place not in places}
-    return len(own) == 1 and own.isdisjoint(others)
+    control_values = {factor.values[place] for place in places}
+    other_values = {value for place, value in enumerate(factor.values) if place not in places}
+    return len(control_values) == 1 and control_values.isdisjoint(other_values)
 
 
 def _same_cells(layout: Layout, cells: Sequence[int], whole: Layout) -> list[int]:
@@ -105,11 +121,18 @@ def _same_cells(layout: Layout, cells: Sequence[int], whole: Layout) -> list[int
     places: dict[str, list[int]] = {}
     for place, label in enumerate(whole.labels):
         places.setdefault(label, []).append(place)
-    pairs = [(f, g) for f in layout.factors for g in whole.factors if f.name == g.name]
+    pairs = [
+        (factor, study_factor)
+        for factor in layout.factors
+        for study_factor in whole.factors
+        if factor.name == study_factor.name
+    ]
 
     def likeness(cell: int, place: int) -> tuple[bool, int]:
         shares_part = not {*layout.parts[cell]}.isdisjoint(whole.parts[place])
-        return shares_part, sum(f.values[cell] == g.values[place] for f, g in pairs)
+        return shares_part, sum(
+            factor.values[cell] == study_factor.values[place] for factor, study_factor in pairs
+        )
 
     def same_cell(cell: int) -> int:
         return max(places[layout.labels[cell]], key=lambda place: likeness(cell, place))
@@ -125,7 +148,7 @@ def _reasons(
     """Return the factors with a value that no control has, or all if only a combination is missing."""
     names = [
         factor.name
-        for k, factor in enumerate(factors)
-        if {key[k] for key in lacking} - {key[k] for key in present}
+        for index, factor in enumerate(factors)
+        if {key[index] for key in lacking} - {key[index] for key in present}
     ]
     return names or [factor.name for factor in factors]

@@ -1,7 +1,8 @@
-"""Tables of how single runs are distributed: boxes and cumulative curves.
+"""Tables of the distribution of single runs: box plots and cumulative curves.
 
-Both pool the runs of a mark's points. As with a mean, a mark of a grid is left out if one of its points
-has no value, or it would differ from the others for that reason alone. With `relative_to`, each run is divided by its control's mean.
+Both pool the runs of a mark's points. As with a mean, a mark of a grid is left out if one of its
+points has no value, because that alone would make the mark differ from the others. With
+`relative_to`, each run is divided by its control's mean.
 """
 
 from __future__ import annotations
@@ -21,45 +22,45 @@ from quorumlab.sim_core.findings.figures.values import values_of
 from quorumlab.sim_core.findings.figures.wording import values_axis
 
 WHISKER = 1.5
-"""Whiskers reach the last run within so many heights of the box, as Tukey's do."""
+"""Whiskers reach the last run within this many interquartile ranges of the box (Tukey's rule)."""
 MAX_CORNERS = 400
 MAX_OUTLIERS = 50
 
 
 def boxes(subject: Subject) -> FigureTable:
     """Return a box for each mark: `value` is the median, and `low` and `high` are the whiskers' ends."""
-    runs, words, more = _runs(subject)
-    found = []
+    runs, words, extra_notes = _runs(subject)
+    box_rows = []
     for cell, _, values in _of_marks(subject, runs):
         q1, median, q3 = np.quantile(values, [0.25, 0.5, 0.75])
         is_near = (q1 - WHISKER * (q3 - q1) <= values) & (values <= q3 + WHISKER * (q3 - q1))
         low, high = values[is_near][[0, -1]]
         outliers = _evenly(values[~is_near], MAX_OUTLIERS).tolist()
         if len(outliers) < (~is_near).sum():
-            more[f"of more than {MAX_OUTLIERS} outliers, a box shows that many at even ranks"] = (
-                None
-            )
-        found.append((cell, median, low, high, len(values), q1, q3, outliers))
+            extra_notes[
+                f"of more than {MAX_OUTLIERS} outliers, a box shows that many at even ranks"
+            ] = None
+        box_rows.append((cell, median, low, high, len(values), q1, q3, outliers))
     names = ["cell", "value", "low", "high", "runs", "q1", "q3", "outliers"]
-    numbers = pd.DataFrame(found, columns=names)
+    numbers = pd.DataFrame(box_rows, columns=names)
     rows = subject.rows(numbers.pop("cell").to_numpy(np.intp), 0).join(numbers)
     axis = values_axis(subject, runs["value"].to_numpy(), is_log="y" in subject.log)
     on_marks = [f"quartiles and median of the runs{_pooled(subject)}", subject.on_apart("box")]
-    notes = subject.all_notes([*on_marks, *words], *more)
+    notes = subject.all_notes([*on_marks, *words], *extra_notes)
     return FigureTable(
         "boxes", rows, subject.arrangement, subject.entries, axis, subject.heading, notes
     )
 
 
 def cumulative(subject: Subject) -> FigureTable:
-    """Return the corners of each curve: `share` of the runs have at most `value`."""
-    runs, words, more = _runs(subject)
+    """Return the corners of each curve. `share` is the fraction of runs up to `value`."""
+    runs, words, extra_notes = _runs(subject)
     parts = []
     for cell, entry, values in _of_marks(subject, runs):
         corners = np.unique(values)
         if len(corners) > MAX_CORNERS:  # at even ranks, no share is off by more than a pixel
             corners = np.unique(_evenly(values, MAX_CORNERS))
-            more[f"a curve has at most {MAX_CORNERS} corners"] = None
+            extra_notes[f"a curve has at most {MAX_CORNERS} corners"] = None
         shares = np.searchsorted(values, corners, side="right") / len(values)
         rows = subject.rows(np.full(len(corners) + 1, cell), entry)
         parts.append(
@@ -79,13 +80,13 @@ def cumulative(subject: Subject) -> FigureTable:
         subject.entries,
         Axis("cumulative share of the runs", has_zero=True),
         subject.heading,
-        subject.all_notes([*on_marks, *words], *more),
+        subject.all_notes([*on_marks, *words], *extra_notes),
         values_axis(subject, runs["value"].to_numpy(), is_log=bool(subject.log)),
     )
 
 
 def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
-    """Return `cell`, `entry` and `value` of each run, the words for their number, and further notes.
+    """Return `cell`, `entry` and `value` of each run, notes on the run counts, and other notes.
 
     Raises:
         UserError: No run has a value.
@@ -93,17 +94,19 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     cells = pd.DataFrame({"label": subject.labels}).reset_index(names="cell")
     cells = cells[subject.is_first_of_point]
     parts = []
-    more: dict[str, None] = {}
+    extra_notes: dict[str, None] = {}
     marks = subject.arrangement.marks
     with_values = set[str]()
     for place, entry in enumerate(subject.entries):
         runs = cells.merge(values_of(subject.source.finished, entry.name), on="label")
         if subject.controls is not None:
             means = subject.source.means(entry.name)
-            divisors = np.array([means[x].mean for x in subject.controls.labels], dtype=float)
+            divisors = np.array(
+                [means[label].mean for label in subject.controls.labels], dtype=float
+            )
             runs["value"] = divided(runs["value"].to_numpy(), divisors[runs["cell"]])
             if (divisors == 0).any():
-                more[ZERO_CONTROL] = None
+                extra_notes[ZERO_CONTROL] = None
         runs = runs.dropna()
         with_values.update(runs["label"].unique())
         if subject.arrangement.layout.is_grid:
@@ -120,23 +123,31 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     n_lacking = cells["label"].nunique() - len(with_values)
     if n_lacking:
         words.append(f"points without a value: {n_lacking:,}")
-    return runs, words, more
+    return runs, words, extra_notes
 
 
 def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, Values]]:
     """Yield a cell, the entry and the sorted values of each mark that has runs."""
-    found = subject.arrangement
-    cells = found.first_cells[found.marks[runs["cell"]]]
-    keys = [runs["entry"].to_numpy(), found.marks[cells]]
-    for _, own in runs.assign(cell=cells).groupby(keys):
-        yield own["cell"].iloc[0], own["entry"].iloc[0], np.sort(own["value"].to_numpy())
+    arrangement = subject.arrangement
+    cells = arrangement.first_cells[arrangement.marks[runs["cell"]]]
+    keys = [runs["entry"].to_numpy(), arrangement.marks[cells]]
+    for _, mark_runs in runs.assign(cell=cells).groupby(keys):
+        yield (
+            mark_runs["cell"].iloc[0],
+            mark_runs["entry"].iloc[0],
+            np.sort(mark_runs["value"].to_numpy()),
+        )
 
 
 def _pooled(subject: Subject) -> str:
-    found = subject.arrangement
-    return f", pooled over {found.names(found.averaged)}" if subject.is_pooled.any() else ""
+    arrangement = subject.arrangement
+    return (
+        f", pooled over {arrangement.names(arrangement.averaged)}"
+        if subject.is_pooled.any()
+        else ""
+    )
 
 
-def _evenly(values: Values, most: int) -> Values:
-    places = np.linspace(0, len(values) - 1, min(most, len(values))).round().astype(int)
+def _evenly(values: Values, max_values: int) -> Values:
+    places = np.linspace(0, len(values) - 1, min(max_values, len(values))).round().astype(int)
     return np.asarray(values[places], dtype=np.float64)

@@ -1,9 +1,11 @@
 """The rows of `kind: runs`: a dot or a line for each run.
 
-They are added to the table that the figure would have without that kind. Of that table, only the theory is
-kept, unless the figure names an `estimator` or an `errorbar`. Its estimate is then drawn over the runs.
+These rows are added to the table that the figure would have without that kind. Only the theory is
+kept from that table, unless the figure names an `estimator` or an `errorbar`. In that case, the
+estimate is drawn over the runs.
 
-A run's line has only the run's own steps or events. Nothing is carried forward, since no mean needs it.
+A run's line has only that run's steps or events. No value is carried forward, since no mean is
+computed.
 """
 
 from __future__ import annotations
@@ -46,7 +48,9 @@ def with_dots(table: FigureTable, subject: Subject, across: str | None = None) -
     for place, entry in enumerate(subject.entries):
         if entry.is_theory:
             continue
-        pairs = [(r, cell) for r in per_measurement(runs, entry.name) for cell in cells[r.label]]
+        pairs = [
+            (run, cell) for run in per_measurement(runs, entry.name) for cell in cells[run.label]
+        ]
         rows = subject.rows(np.array([cell for _, cell in pairs], dtype=np.intp), place)
         names = {"value": entry.name} | ({} if across is None else {"x": across})
         for column, name in names.items():
@@ -64,23 +68,32 @@ def with_dots(table: FigureTable, subject: Subject, across: str | None = None) -
 def with_lines(
     table: FigureTable, subject: Subject, aligned: AlignedRuns, courses: Sequence[Course]
 ) -> FigureTable:
-    """Return a table with a line for each run. `courses` has one for each entry."""
+    """Return the table with a line for each run.
+
+    Args:
+        table: The table of the time courses, without single runs.
+        subject: The resolved contents of the figure.
+        aligned: The reader of the runs' series.
+        courses: The course of each entry.
+    """
     runs, notes = _first_runs(subject, MAX_LINES)
     wanted = {run.run_id for run in runs}
     cells = _cells_of_points(subject)
-    most = steps_per_curve(len(runs) * len(subject.measured), MAX_STEPS, MAX_ROWS)
+    max_steps = steps_per_curve(len(runs) * len(subject.measured), MAX_STEPS, MAX_ROWS)
     parts = []
     for batch in aligned.batches(cells, n_places=1):
-        for row in (k for k, run in enumerate(batch.records) if run.run_id in wanted):
-            one = batch.rows(slice(row, row + 1))
+        for row in (index for index, run in enumerate(batch.records) if run.run_id in wanted):
+            single_run = batch.rows(slice(row, row + 1))
             for place, course in enumerate(courses):
                 if subject.entries[place].is_theory:
                     continue
-                for cell, steps, values in _lines(subject, aligned, one, course, cells[one.label]):
-                    kept = extreme_steps(values[np.newaxis], most, is_log="x" in subject.log)
+                for cell, steps, values in _lines(
+                    subject, aligned, single_run, course, cells[single_run.label]
+                ):
+                    kept = extreme_steps(values[np.newaxis], max_steps, is_log="x" in subject.log)
                     notes += [THINNED] if len(kept) < len(steps) else []
                     rows = subject.rows(np.full(len(kept), cell), place)
-                    replicate = one.records[0].replicate
+                    replicate = single_run.records[0].replicate
                     parts.append(rows.assign(step=steps[kept], value=values[kept], replicate=replicate))  # fmt: skip
     if not parts:
         return table
@@ -98,14 +111,14 @@ def _lines(
 ) -> Iterator[tuple[int, Values, Values]]:
     """Yield the steps and the values of one run, for each cell of its point."""
     steps, series = aligned.alone(run, course.series)
-    own = formula_values(course, run, steps, series, aligned.clock)[0]
+    run_values = formula_values(course, run, steps, series, aligned.clock)[0]
     for cell in cells:
-        values = own
+        values = run_values
         if subject.controls is not None:
             places = np.searchsorted(course.grid, steps, side="right") - 1
             is_known = places >= 0 if aligned.clock else course.grid[places] == steps
             control = course.of_controls[subject.controls.labels[cell]]
-            values = divided(own, np.where(is_known, control[places], np.nan))
+            values = divided(run_values, np.where(is_known, control[places], np.nan))
         kept = with_values(values, np.arange(len(steps), dtype=float))
         if len(kept):
             yield cell, steps[kept], values[kept]
@@ -120,17 +133,17 @@ def _cells_of_points(subject: Subject) -> dict[str, list[int]]:
 
 
 def _first_runs(subject: Subject, most: int) -> tuple[list[RunRecord], list[str]]:
-    """Return as many runs of each point as a picture has room for, and a note if these are not all."""
+    """Return as many runs of each point as fit into a picture, and a note if any are left out."""
     labels = set(subject.labels)
     per_point = max(1, most // (len(subject.labels) * len(subject.measured)))
-    every = [run for run in subject.source.finished if run.label in labels]
+    all_runs = [run for run in subject.source.finished if run.label in labels]
     counts = Counter[str]()
     runs = []
-    for run in sorted(every, key=lambda run: run.replicate):
+    for run in sorted(all_runs, key=lambda run: run.replicate):
         counts[run.label] += 1
         if counts[run.label] <= per_point:
             runs.append(run)
-    is_cut = len(runs) < len(every)
+    is_cut = len(runs) < len(all_runs)
     return runs, [f"only the first {per_point:,} runs of each point are drawn"] if is_cut else []
 
 
@@ -142,7 +155,7 @@ def _with_rows(
     notes: Sequence[str],
     n_lacking: int,
 ) -> FigureTable:
-    found = subject.arrangement
+    arrangement = subject.arrangement
     runs = runs.sort_values(["entry", "cell", "replicate"], kind="stable", ignore_index=True)
     runs = runs.assign(is_pooled=False, low=np.nan, high=np.nan, runs=1)
     if "x" in runs:
@@ -152,12 +165,12 @@ def _with_rows(
     n_failed = sum(run.label in labels for run in subject.source.runs) - sizes.total()
     on_runs = f"a {mark} for each run"
     if subject.is_pooled.any():
-        on_runs += f", pooled over {found.names(found.averaged)}"
+        on_runs += f", pooled over {arrangement.names(arrangement.averaged)}"
     if n_lacking + n_failed:
         notes = [*notes, f"runs without a value: {n_lacking + n_failed:,}"]
     if subject.estimate.is_asked:
         rows = table.rows
-        every = (f"{on_runs}; over them: {table.notes[0]}", *table.notes[1:], *notes)
+        all_notes = (f"{on_runs}; over them: {table.notes[0]}", *table.notes[1:], *notes)
     else:
         is_theory = np.array([entry.is_theory for entry in subject.entries])
         rows = table.rows[is_theory[table.rows["entry"]]]
@@ -166,10 +179,10 @@ def _with_rows(
             subject.on_apart("colour"),
             runs_per_point(np.array([*sizes.values()])),
         ]
-        every = subject.all_notes(on_marks, *notes)
+        all_notes = subject.all_notes(on_marks, *notes)
 
     def widened(axis: Axis, column: str, role: str) -> Axis:
-        values = np.concatenate([own[column].to_numpy(float) for own in (rows, runs)])
+        values = np.concatenate([frame[column].to_numpy(float) for frame in (rows, runs)])
         wider = number_axis(axis.name, values, is_log=role in subject.log)
         return replace(wider, most=axis.most, has_zero=axis.has_zero, detail_of=axis.detail_of)
 
@@ -178,7 +191,7 @@ def _with_rows(
         table,
         rows=rows,
         run_rows=runs,
-        notes=tuple(dict.fromkeys(every)),
+        notes=tuple(dict.fromkeys(all_notes)),
         y_axis=widened(table.y_axis, "value", "y"),
         x_axis=widened(table.x_axis, across, "x") if across and table.x_axis else table.x_axis,
         shows_intervals=table.shows_intervals and subject.estimate.is_asked,

@@ -3,7 +3,8 @@
 A mean over a factor and a curve over time are the same thing here. Each cell has its numbers at some
 *places*: one place over a factor, or one for each step. A mark with several points is the mean of their
 values, with the same weight for each. It has no interval, since the points differ by design and not by
-chance. If one of its points has no value, neither has the mark, or it would differ for that reason alone.
+chance. If one of its points has no value, the mark has none either, because the missing point alone
+would make the mark differ from the others.
 """
 
 from __future__ import annotations
@@ -38,17 +39,17 @@ UNBOUNDED = "no interval where the control's mean cannot be told from 0"
 
 @dataclass(frozen=True)
 class Subject:
-    """What a figure shows, once all its names are resolved."""
+    """The contents of a figure, with all names resolved."""
 
     source: Source
     arrangement: Arrangement
     entries: tuple[Entry, ...]
     title: str = ""
-    """By default, that of the first entry."""
+    """If empty, the title of the first entry is used."""
     controls: Controls | None = None
     log: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
-    """What the entries are."""
+    """Notes that explain the entries."""
     estimate: Estimate = Estimate()  # noqa: RUF009 - a tuple
 
     @property
@@ -76,7 +77,7 @@ class Subject:
         """Whether no value can exceed 1."""
         meanings = self.source.meanings
         is_plain = self.controls is None and self.estimate.estimator != "sd"
-        return is_plain and all(meanings.of(e.name).is_share for e in self.entries)
+        return is_plain and all(meanings.of(entry.name).is_share for entry in self.entries)
 
     @cached_property
     def is_first_of_point(self) -> Flags:
@@ -102,17 +103,21 @@ class Subject:
         return tuple(filter(None, [*lines, *more]))
 
     def on_apart(self, mark: str) -> str:
-        """Return the words on the factors that could not be averaged, or an empty string."""
-        found = self.arrangement
-        mark = "panel" if {*found.apart} <= {*found.panels} else mark
-        return f"a separate {mark} for each {found.names(found.apart)}" if found.apart else ""
+        """Return the note on the factors that could not be averaged, or an empty string."""
+        arrangement = self.arrangement
+        mark = "panel" if {*arrangement.apart} <= {*arrangement.panels} else mark
+        return (
+            f"a separate {mark} for each {arrangement.names(arrangement.apart)}"
+            if arrangement.apart
+            else ""
+        )
 
     def on_estimate(self, *, has_ends: bool) -> str:
-        """Return the words for what the marks are."""
-        found = self.arrangement
+        """Return the description of the estimate that the marks show."""
+        arrangement = self.arrangement
         if not self.is_pooled.any():
             return self.estimate.in_words(has_ends=has_ends)
-        words = f"mean over {found.names(found.averaged)}"
+        words = f"mean over {arrangement.names(arrangement.averaged)}"
         if not self.estimate.is_mean:
             words += f" of each point's {self.estimate.name.removesuffix(' of the runs')}"
         if self.estimate.errorbar not in (None, "none"):
@@ -178,32 +183,34 @@ class MarkSums:
 
 
 def theory_once(subject: Subject, entry: Entry, values: Values) -> tuple[Codes, bool]:
-    """Return the marks to draw of an entry, and whether these hold for all colours.
+    """Return the marks to draw for an entry, and whether they apply to all colours.
 
-    A theory that is the same for all colours is drawn once. Drawn in each, it would seem to belong to the
-    last one.
+    A theory that is the same for all colours is drawn once. If it were drawn in every colour, it
+    would seem to belong to the last colour.
     """
-    found = subject.arrangement
-    every = np.arange(len(values))
-    if not (entry.is_theory and found.colors):
-        return every, False
-    codes = found.layout.codes[found.first_cells]
-    others = [axis for axis in found.shown if axis not in found.colors]
+    arrangement = subject.arrangement
+    all_marks = np.arange(len(values))
+    if not (entry.is_theory and arrangement.colors):
+        return all_marks, False
+    codes = arrangement.layout.codes[arrangement.first_cells]
+    others = [axis for axis in arrangement.shown if axis not in arrangement.colors]
     groups = group_codes(codes[:, others[::-1]], [])
     firsts = np.unique(groups, return_index=True)[1]
-    colors = {found.layout.factors[axis].name for axis in found.colors}
+    colors = {arrangement.layout.factors[axis].name for axis in arrangement.colors}
     uses_colour = not colors.isdisjoint(map(plain_name, formula_of(entry.name, ()).operands))
     is_same = np.allclose(values, values[firsts][groups], rtol=1e-9, atol=0, equal_nan=True)
     # Curves over different values of x have nothing in common that could show a difference.
     if not is_same or (uses_colour and np.bincount(groups).min() < 2):
-        return every, False
+        return all_marks, False
     return firsts, True
 
 
 def settings_of(subject: Subject, labels: Sequence[str], name: str) -> Values:
-    """Return a numeric setting of some points, and NaN where it is no number."""
+    """Return a setting of the given points, with NaN where the setting is not a number."""
     values = (setting_of(subject.source.examples[label], name) for label in labels)
-    return np.array([v if isinstance(v, int | float) else np.nan for v in values], dtype=float)
+    return np.array(
+        [value if isinstance(value, int | float) else np.nan for value in values], dtype=float
+    )
 
 
 def as_shares(subject: Subject, entries: Sequence[Numbers], *, is_whole: bool) -> list[Numbers]:
@@ -215,8 +222,8 @@ def as_shares(subject: Subject, entries: Sequence[Numbers], *, is_whole: bool) -
         UserError: A mean is negative.
     """
     values = np.array([numbers["value"] for numbers in entries])
-    for entry, own in zip(subject.entries, values, strict=True):
-        if (own < 0).any():
+    for entry, means in zip(subject.entries, values, strict=True):
+        if (means < 0).any():
             raise UserError(
                 f"kind: shares divides a whole, but {in_words(entry.words)} has a negative mean. "
                 "Use kind: line"
@@ -224,15 +231,15 @@ def as_shares(subject: Subject, entries: Sequence[Numbers], *, is_whole: bool) -
     totals = values.sum(axis=0)
     shares = values / np.where(totals > 0, 1 if is_whole else totals, np.nan)
     tops = shares.cumsum(axis=0)
-    found = []
+    stacked = []
     for numbers, share, top in zip(entries, shares, tops, strict=True):
         ends = {} if is_whole else dict.fromkeys(("low", "high"), np.full_like(share, np.nan))
-        found.append(numbers | ends | {"value": share, "bottom": top - share, "top": top})
-    return found
+        stacked.append(numbers | ends | {"value": share, "bottom": top - share, "top": top})
+    return stacked
 
 
 def runs_per_point(sizes: Values | Codes) -> str:
-    """Return the words for the numbers of runs behind the marks."""
+    """Return the note on the number of runs per point."""
     present = sizes[sizes > 0]
     ends = sorted({int(present.min()), int(present.max())}) if len(present) else [0]
     return f"runs per point: {' to '.join(map(str, ends))}"

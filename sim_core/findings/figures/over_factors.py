@@ -39,18 +39,18 @@ from quorumlab.sim_core.findings.figures.table import Entry, FigureTable, Kind
 from quorumlab.sim_core.findings.figures.wording import values_axis, with_asked_ends
 
 MAX_DOTS = 2_000
-"""Single runs or points in one chart."""
+"""The maximum number of single runs or points in one chart."""
 CROWDED = 0.02
 """An axis is logarithmic if most means would lie within this share of a linear one."""
 WIDEST = 3.0
-"""Intervals are left out if one is this many times as wide as the range of all runs, as with two runs."""
+"""Intervals are hidden if one exceeds this multiple of the range of all runs, as with two runs."""
 FEWEST_FOR_A_LINE = 5
 """In a smaller heat map, chance alone often gives one border."""
 MISSING = "×: values are missing"
 
 
 class Display(NamedTuple):
-    """How the means of a figure's cells are best shown. It does not depend on the roles of the factors."""
+    """The display choices for a figure's cell means. They do not depend on the factors' roles."""
 
     means: list[CellMeans]
     """One for each entry."""
@@ -65,7 +65,7 @@ class Display(NamedTuple):
 
     @property
     def on_curves(self) -> str:
-        """What the marks of a figure with curves are, if none of them is averaged."""
+        """The description of the marks in a figure with curves, if no mark is averaged."""
         words = "mean with 95 % interval" if self.shows_intervals else "line: mean"
         words = self.on_intervals or words
         return f"{words}; small dots: runs" if self.dots else words
@@ -74,7 +74,11 @@ class Display(NamedTuple):
 def display_of(subject: Subject) -> Display:
     """Return the means of a figure's cells, and the choices that follow from them."""
     means = [cell_means(subject, entry) for entry in subject.entries]
-    of_runs = [m.numbers for m, e in zip(means, subject.entries, strict=True) if not e.is_theory]
+    of_runs = [
+        entry_means.numbers
+        for entry_means, entry in zip(means, subject.entries, strict=True)
+        if not entry.is_theory
+    ]
     value, low, high, sizes = (
         np.concatenate([numbers[name] for numbers in of_runs])
         for name in ("value", "low", "high", "runs")
@@ -98,9 +102,11 @@ def display_of(subject: Subject) -> Display:
     has_room = (has_groups or len(layout.factors) == 1) and len(subject.labels) <= MAX_DOTS
     if is_plain and has_room and sizes.max() > 1:
         first = runs.groupby("label").head(MAX_DOTS // len(subject.labels))
-        dots = {str(label): own.tolist() for label, own in first.groupby("label")["value"]}
+        dots = {str(label): values.tolist() for label, values in first.groupby("label")["value"]}
     is_log = "y" in subject.log or (is_plain and layout.is_grid and _is_crowded(value, runs))
-    drawn = np.concatenate([*(each.numbers["value"] for each in means), *dots.values()])
+    drawn = np.concatenate(
+        [*(entry_means.numbers["value"] for entry_means in means), *dots.values()]
+    )
     drawn = with_asked_ends(subject, drawn, np.concatenate([low, high]))
     axis = axis_of(subject, drawn, runs, is_log=is_log)
     shows_intervals = bool(len(widths)) and not (has_groups or on_intervals)
@@ -119,19 +125,26 @@ def _is_crowded(means: Values, runs: pd.DataFrame) -> bool:
     means = means[~np.isnan(means)]
     if not len(means) or np.median(means) >= CROWDED * means.max():
         return False
-    return spans_powers_of_ten(means, [own.to_numpy() for _, own in runs.groupby("label")["value"]])
+    return spans_powers_of_ten(
+        means, [values.to_numpy() for _, values in runs.groupby("label")["value"]]
+    )
 
 
 def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -> FigureTable:
-    """Return the table of the kind `curves`, `columns`, `map` or `scatter`. Pass the `display` if it is known."""
+    """Return a table of the kind `curves`, `columns`, `map` or `scatter`.
+
+    Pass `display` if it has already been computed.
+    """
     display = display or display_of(subject)
-    found = subject.arrangement
-    assert found.x is not None
+    arrangement = subject.arrangement
+    assert arrangement.x is not None
     is_pooled = kind != "scatter" and bool(subject.is_pooled.any())
     if kind == "scatter":
         rows = _dots(subject, display)
-        each = "points" if subject.estimate.is_mean else f"each point's {subject.estimate.name}"
-        on_marks = f"dots: {each}; line: mean"
+        dot_meaning = (
+            "points" if subject.estimate.is_mean else f"each point's {subject.estimate.name}"
+        )
+        on_marks = f"dots: {dot_meaning}; line: mean"
     else:
         rows = _rows(subject, _of_marks(subject, display.means))
         on_marks = display.on_curves if kind == "curves" else "means"
@@ -142,11 +155,11 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         axis = values_axis(subject, rows["value"].to_numpy(), is_log=axis.scale != "linear")
     elif kind == "curves" and display.dots:
         rows["single_runs"] = [display.dots.get(subject.labels[cell], []) for cell in rows["cell"]]
-    factor = found.layout.factors[found.x]
+    factor = arrangement.layout.factors[arrangement.x]
     on_apart = (
         "" if kind == "scatter" else subject.on_apart("bar" if kind == "columns" else "curve")
     )
-    on_ratios = dict.fromkeys(note for each in display.means for note in each.notes)
+    on_ratios = dict.fromkeys(note for means in display.means for note in means.notes)
     has_ends = kind in ("curves", "columns")
     on_ratios |= dict.fromkeys(subject.on_lacking_ends(rows) if has_ends else ())
     if kind == "scatter" and subject.estimate.errorbar not in (None, "none"):
@@ -156,7 +169,7 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
     return FigureTable(
         kind,
         rows,
-        found,
+        arrangement,
         subject.entries,
         axis,
         map_title(subject) if kind == "map" else subject.heading,
@@ -171,15 +184,24 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
 
 
 def _threshold(subject: Subject, rows: pd.DataFrame) -> float | None:
-    """Return 0 if a heat map has a region of each sign. Noise around 0 has no regions, but many borders."""
-    found = subject.arrangement
-    assert found.x is not None
-    if not all(found.layout.factors[axis].is_number for axis in (found.x, *found.colors)):
+    """Return 0 if a heat map has a positive and a negative region, and None otherwise.
+
+    Noise around 0 gives many borders instead of regions.
+    """
+    arrangement = subject.arrangement
+    assert arrangement.x is not None
+    if not all(
+        arrangement.layout.factors[axis].is_number for axis in (arrangement.x, *arrangement.colors)
+    ):
         return None
     cells = rows["cell"].to_numpy()
-    codes = found.layout.codes[cells]
-    places = [*codes[:, found.panels].T, found.color_codes[cells], codes[:, found.x]]
-    signs = np.full([own.max() + 1 for own in places], np.nan)
+    codes = arrangement.layout.codes[cells]
+    places = [
+        *codes[:, arrangement.panels].T,
+        arrangement.color_codes[cells],
+        codes[:, arrangement.x],
+    ]
+    signs = np.full([indices.max() + 1 for indices in places], np.nan)
     signs[tuple(places)] = np.sign(rows["value"])
     if not ((signs < 0).any() and (signs > 0).any()):
         return None
@@ -191,7 +213,7 @@ def _threshold(subject: Subject, rows: pd.DataFrame) -> float | None:
 
 
 def map_title(subject: Subject) -> str:
-    """Return a title for a figure that has no axis to say which outcome of its metric it shows."""
+    """Return the title of a figure that has no axis to name the outcome of its metric."""
     name = subject.entries[0].name
     outcome = subject.source.meanings.outcome(name)
     if outcome and outcome.detail and not subject.title:
@@ -203,22 +225,25 @@ def stacked_bars(subject: Subject, *, is_whole: bool) -> FigureTable:
     """Return a bar for each value of `x`, divided among the entries. See `as_shares`."""
     means = [cell_means(subject, entry) for entry in subject.entries]
     rows = _rows(subject, as_shares(subject, _of_marks(subject, means), is_whole=is_whole))
-    found = subject.arrangement
+    arrangement = subject.arrangement
     words = ["shares", subject.on_apart("bar")]
     if subject.is_pooled.any():
-        words[0] += f", averaged over {found.names(found.averaged)}"
-    words.append(runs_per_point(np.concatenate([each.numbers["runs"] for each in means])))
+        words[0] += f", averaged over {arrangement.names(arrangement.averaged)}"
+    words.append(
+        runs_per_point(np.concatenate([entry_means.numbers["runs"] for entry_means in means]))
+    )
     if rows["missing"].any() or rows["value"].isna().any():
         words.append(MISSING)
     axis = Axis("share", least=0, most=1)
     notes = subject.all_notes(words)
-    return FigureTable("bars", rows, found, subject.entries, axis, subject.heading, notes)
+    return FigureTable("bars", rows, arrangement, subject.entries, axis, subject.heading, notes)
 
 
 def phases(subject: Subject) -> FigureTable:
     """Return the most frequent entry of each cell of a heat map, with its share of the runs.
 
-    If several entries are equally frequent, the cell gets a further entry, since any choice would be false.
+    If several entries are equally frequent, the cell gets an extra entry for ties, since choosing
+    one would mislead.
     """
     means = [cell_means(subject, entry) for entry in subject.entries]
     of_marks = _of_marks(subject, means)
@@ -226,8 +251,10 @@ def phases(subject: Subject) -> FigureTable:
     winners = np.nan_to_num(shares).argmax(axis=0)
     is_tie = np.isclose(shares, shares.max(axis=0), rtol=1e-9, atol=0).sum(axis=0) > 1
     marks = np.arange(len(winners))
-    found = subject.arrangement
-    rows = subject.rows(found.first_cells, 0).assign(entry=np.where(is_tie, len(shares), winners))
+    arrangement = subject.arrangement
+    rows = subject.rows(arrangement.first_cells, 0).assign(
+        entry=np.where(is_tie, len(shares), winners)
+    )
     for name in of_marks[0]:
         rows[name] = np.array([numbers[name][:, 0] for numbers in of_marks])[winners, marks]
     entries = subject.entries
@@ -236,23 +263,25 @@ def phases(subject: Subject) -> FigureTable:
         entries = (*entries, Entry(words, words, is_rest=True))
     on_marks = ["the most frequent value among the runs", subject.on_apart("cell")]
     if subject.is_pooled.any():
-        on_marks[0] += f", over all {found.names(found.averaged)}"
-    on_marks.append(runs_per_point(np.concatenate([each.numbers["runs"] for each in means])))
+        on_marks[0] += f", over all {arrangement.names(arrangement.averaged)}"
+    on_marks.append(
+        runs_per_point(np.concatenate([entry_means.numbers["runs"] for entry_means in means]))
+    )
     if rows["missing"].any() or rows["value"].isna().any():
         on_marks.append(MISSING)
     rows = rows.astype({"runs": int, "missing": int})
     notes = subject.all_notes(on_marks)
-    return FigureTable("phases", rows, found, entries, Axis("share"), subject.heading, notes)
+    return FigureTable("phases", rows, arrangement, entries, Axis("share"), subject.heading, notes)
 
 
 def _of_marks(subject: Subject, means: Sequence[CellMeans]) -> list[Numbers]:
-    found = []
-    for each in means:
+    mark_numbers = []
+    for entry_means in means:
         sums = MarkSums(subject, n_places=1)
-        columns = {name: values[:, np.newaxis] for name, values in each.numbers.items()}
+        columns = {name: values[:, np.newaxis] for name, values in entry_means.numbers.items()}
         sums.add(np.arange(len(subject.labels)), columns)
-        found.append(sums.numbers())
-    return found
+        mark_numbers.append(sums.numbers())
+    return mark_numbers
 
 
 def _rows(subject: Subject, of_entries: Sequence[Numbers]) -> pd.DataFrame:
@@ -266,16 +295,18 @@ def _rows(subject: Subject, of_entries: Sequence[Numbers]) -> pd.DataFrame:
 
 def _dots(subject: Subject, display: Display) -> pd.DataFrame:
     """Return a row for each point of a sample, with the place of the trend line in its bin of `x`."""
-    found = subject.arrangement
-    assert found.x is not None
-    middles = middles_of_bins(found.layout, found.x)
-    levels = np.array(found.layout.factors[found.x].levels, dtype=object)
-    keys = [middles, *found.layout.codes[:, found.panels].T]
+    arrangement = subject.arrangement
+    assert arrangement.x is not None
+    middles = middles_of_bins(arrangement.layout, arrangement.x)
+    levels = np.array(arrangement.layout.factors[arrangement.x].levels, dtype=object)
+    keys = [middles, *arrangement.layout.codes[:, arrangement.panels].T]
     parts = []
     for place, means in enumerate(display.means):
         rows = subject.rows(np.arange(len(middles)), place).assign(is_pooled=False, **means.numbers)
         values = means.numbers["value"]
-        effects = pd.Series(values if found.panels else effects_of(subject, found.x, values))
+        effects = pd.Series(
+            values if arrangement.panels else effects_of(subject, arrangement.x, values)
+        )
         rows["trend_x"] = levels[middles]
         rows["trend"] = effects.groupby(keys).transform("mean")
         parts.append(rows)
@@ -290,19 +321,24 @@ def middles_of_bins(layout: Layout, axis: int) -> Codes:
 
 
 def effects_of(subject: Subject, axis: int, means: Values) -> Values:
-    """Return the mean in each cell's bin without the effects of other factors, as the answer has it.
+    """Return the mean of each cell's bin, adjusted for the other factors as in the answer.
 
-    Without such a regression, return the cells' own means.
+    If the answer has no such regression, return `means` unchanged.
     """
-    found = subject.arrangement
-    factor = found.layout.factors[axis]
-    if len(subject.entries) > 1 or subject.controls or found.layout.is_grid or not has_axis(factor):
+    arrangement = subject.arrangement
+    factor = arrangement.layout.factors[axis]
+    if (
+        len(subject.entries) > 1
+        or subject.controls
+        or arrangement.layout.is_grid
+        or not has_axis(factor)
+    ):
         return means
-    response = subject.source.response(found.layout, subject.entries[0].name)
+    response = subject.source.response(arrangement.layout, subject.entries[0].name)
     for effect in response.effects if response else ():
         if effect.means and effect.factors[0] == factor.name:
             levels, values = np.array(effect.means, dtype=np.float64).T
-            middles = middles_of_bins(found.layout, axis)
+            middles = middles_of_bins(arrangement.layout, axis)
             line = np.interp(np.array(factor.levels, dtype=float)[middles], levels, values)
             return np.where(np.isnan(means), np.nan, line)
     return means

@@ -22,10 +22,10 @@ MAX_WITH_INTERVALS = 100
 
 
 def with_lines(found: Arrangement) -> Arrangement:
-    """Return the arrangement without the colour of an unbalanced number, whose points a line can join.
+    """Remove an unbalanced numeric factor from the colours, so that a line can join its points.
 
-    For example, each size has its own list of densities in a data collapse. Nothing is averaged here, so
-    the density needs no colour, which would give every dot its own.
+    For example, each size has its own list of densities in a data collapse. Nothing is averaged
+    here, so the density needs no colour. Otherwise, every dot would have a different colour.
     """
     layout = found.layout
     if len(found.apart) != 1 or found.averaged or not layout.factors[found.apart[0]].is_number:
@@ -39,26 +39,26 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
 
     If a line joins the dots, the column `place` has their order.
     """
-    found = subject.arrangement
-    layout = found.layout
+    arrangement = subject.arrangement
+    layout = arrangement.layout
     of_x = replace(subject, entries=(across,), controls=None, title="")
     x = cell_means(of_x, across).numbers
     means = [cell_means(subject, entry) for entry in subject.entries]
     cells = np.arange(len(subject.labels))
-    further = {"x": x["value"], "x_low": x["low"], "x_high": x["high"]}
+    extra_columns = {"x": x["value"], "x_low": x["low"], "x_high": x["high"]}
     hidden = _differing_within_colours(subject)
     if len(hidden) == 1 and layout.factors[hidden[0]].is_number and layout.is_grid:
-        further["place"] = layout.codes[:, hidden[0]].astype(float)
+        extra_columns["place"] = layout.codes[:, hidden[0]].astype(float)
     parts = [
-        subject.rows(cells, place).assign(is_pooled=False, **each.numbers, **further)
-        for place, each in enumerate(means)
+        subject.rows(cells, place).assign(is_pooled=False, **entry_means.numbers, **extra_columns)
+        for place, entry_means in enumerate(means)
     ]
     rows = pd.concat(parts, ignore_index=True).astype({"runs": int, "missing": int})
     is_drawn = rows["x"].notna() & rows["value"].notna()
     estimate = subject.estimate
     has_room = is_drawn.sum() <= MAX_WITH_INTERVALS or estimate.errorbar is not None
     shows_intervals = has_room and bool(rows[["low", "x_low"]].notna().to_numpy().any())
-    words = [f"a dot for each {found.names(hidden)}" if hidden else "means"]
+    words = [f"a dot for each {arrangement.names(hidden)}" if hidden else "means"]
     if estimate.is_asked:
         words = [*words[: len(hidden)], estimate.in_words(has_ends=shows_intervals)]
     elif shows_intervals:
@@ -68,21 +68,23 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
         words.append(f"points without a value: {rows['cell'][~is_drawn].nunique():,}")
     x_axis, y_axis = (
         axis_of(
-            own,
-            with_asked_ends(own, rows[name][is_drawn].to_numpy(), rows[ends][is_drawn].to_numpy()),
-            pd.concat([single_runs(own, entry) for entry in own.measured]),
+            axis_subject,
+            with_asked_ends(
+                axis_subject, rows[name][is_drawn].to_numpy(), rows[ends][is_drawn].to_numpy()
+            ),
+            pd.concat([single_runs(axis_subject, entry) for entry in axis_subject.measured]),
             is_log=axis in subject.log,
         )
-        for own, name, ends, axis in (
+        for axis_subject, name, ends, axis in (
             (of_x, "x", ["x_low", "x_high"], "x"),
             (subject, "value", ["low", "high"], "y"),
         )
     )
-    on_ratios = dict.fromkeys(note for each in means for note in each.notes)
+    on_ratios = dict.fromkeys(note for entry_means in means for note in entry_means.notes)
     return FigureTable(
         "pairs",
         rows,
-        found,
+        arrangement,
         subject.entries,
         y_axis,
         f"{subject.heading} over {subject.source.words.title_of_result(across.name, with_unit=False) or across.name}",
@@ -93,11 +95,11 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
 
 
 def _differing_within_colours(subject: Subject) -> list[int]:
-    found = subject.arrangement
-    codes = found.layout.codes
-    n_marks = found.marks.max()
+    arrangement = subject.arrangement
+    codes = arrangement.layout.codes
+    n_marks = arrangement.marks.max()
     return [
         axis
         for axis in range(codes.shape[1])
-        if group_codes(codes[:, [*found.shown, axis]], []).max() > n_marks
+        if group_codes(codes[:, [*arrangement.shown, axis]], []).max() > n_marks
     ]

@@ -4,8 +4,8 @@ Every row is the value at a real step. A curve with too many steps keeps the ext
 (`table.extreme_steps`).
 
 A *clock* is a series that holds the time of each event, such as the column `time` of a SimPy log. `x` may
-also be an outcome, and the last value of every series is one. So `x` is taken for a clock only if it is
-named like a time, never falls, and everything in `y` is a series.
+also be an outcome, and the last value of every series is one. So `x` is treated as a clock only if
+it is named like a time, never falls, and everything in `y` is a series.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ UNIT_OF_TIME = re.compile(r"(?i)(.*\.)?(second|minute|hour|day|week|month|year|t
 
 
 def series_names(source: Source, labels: Collection[str]) -> list[str]:
-    """Return the series of some points, as far as the first part of their steps shows them."""
+    """Return the names of the given points' series, read from the first chunk of their steps."""
     assert source.steps_of is not None
     examples = {run.label: run for run in source.finished if run.label in labels}
     first = next(iter(source.steps_of(list(examples.values()) or source.finished[:1])), None)
@@ -72,9 +72,9 @@ def series_names(source: Source, labels: Collection[str]) -> list[str]:
 
 
 def is_named_like_a_time(name: str, source: Source) -> bool:
-    """Return whether a series may be a clock. `output.time.unit` can name one that has another name."""
+    """Return whether a series has the name of a clock. `output.time.unit` can add another name."""
     is_named = source.time.unit in (name, name.rpartition(".")[2])
-    return is_named or any(words.fullmatch(name) for words in (LIKE_A_TIME, UNIT_OF_TIME))
+    return is_named or any(pattern.fullmatch(name) for pattern in (LIKE_A_TIME, UNIT_OF_TIME))
 
 
 def entries_over_time(
@@ -82,35 +82,52 @@ def entries_over_time(
 ) -> tuple[Entry, ...]:
     """Return the entries, and mark the formulas that use no result.
 
+    Args:
+        entries: The entries of `y`.
+        series: The names of all series of the runs.
+        source: The runs of the figure.
+        clock: The series that holds the time, or None for steps.
+
     Raises:
-        UserError: A formula uses something else than series, numeric settings and the time.
+        UserError: A formula uses something other than series, numeric settings and the time.
     """
-    found = []
+    marked = []
     for entry in entries:
-        operands = [n for n in formula_of(entry.name, series).operands if n != (clock or STEP)]
+        operands = [
+            name for name in formula_of(entry.name, series).operands if name != (clock or STEP)
+        ]
         others = [name for name in operands if name not in series]
         expect_known(
-            "series", [n for n in others if not is_numeric_setting(source.runs, n)], series
+            "series", [name for name in others if not is_numeric_setting(source.runs, name)], series
         )
-        is_theory = operands == others and all(is_fixed_setting(n, source.runs) for n in others)
-        found.append(entry._replace(is_theory=is_theory))
-    return tuple(found)
+        is_theory = operands == others and all(
+            is_fixed_setting(name, source.runs) for name in others
+        )
+        marked.append(entry._replace(is_theory=is_theory))
+    return tuple(marked)
 
 
 def courses_of(
     source: Source, arrangement: Arrangement, names: Sequence[str], begin: int = 0
 ) -> dict[str, FigureTable]:
-    """Return a table for each of some series that has two steps from the step `begin` on."""
+    """Return a table for each series that has values at two or more steps.
+
+    Args:
+        source: The runs of the figure.
+        arrangement: The cells and the roles of their factors.
+        names: The names of the series.
+        begin: The first step to include.
+    """
     subjects = [Subject(source, arrangement, (Entry(name, name),)) for name in names]
     if not subjects:
         return {}
-    every = replace(subjects[0], entries=tuple(each.entries[0] for each in subjects))
-    tables = TimeCourses(every, names, begin=begin).tables(subjects)
+    combined = replace(subjects[0], entries=tuple(subject.entries[0] for subject in subjects))
+    tables = TimeCourses(combined, names, begin=begin).tables(subjects)
     return {name: table for name, table in zip(names, tables, strict=True) if table is not None}
 
 
 class TimeCourses:
-    """Reads the runs of some entries once, for tables that each show some of these entries."""
+    """Reads the runs once for several tables, each of which shows some of the entries."""
 
     def __init__(
         self,
@@ -121,7 +138,15 @@ class TimeCourses:
         begin: int = 0,
         kind: str | None = None,
     ) -> None:
-        """Find the steps from `begin` on, or the times. `series` are all series that the runs have."""
+        """Find the steps, or the times of the clock.
+
+        Args:
+            subject: The contents of the figure, with the entries of all tables.
+            series: The names of all series of the runs.
+            clock: The series that holds the time, or None for steps.
+            begin: The first step to include.
+            kind: The kind of the figure.
+        """
         source = subject.source
         assert source.steps_of is not None
         self._subject = subject
@@ -133,10 +158,14 @@ class TimeCourses:
         self._has_bands = source.has_bands and is_plain
         self._formulas = {entry.name: formula_of(entry.name, series) for entry in subject.entries}
         self._operands = {
-            name: [each for each in formula.operands if each in series and each != clock]
+            name: [
+                operand for operand in formula.operands if operand in series and operand != clock
+            ]
             for name, formula in self._formulas.items()
         }
-        used = list(dict.fromkeys(each for own in self._operands.values() for each in own))
+        used = list(
+            dict.fromkeys(operand for operands in self._operands.values() for operand in operands)
+        )
         self._used = used or [clock or series[0]]  # a formula without series needs steps too
         labels = {*subject.labels, *(subject.controls.labels if subject.controls else ())}
         self._records = [run for run in source.finished if run.label in labels]
@@ -144,7 +173,7 @@ class TimeCourses:
 
     @property
     def has_series(self) -> bool:
-        """Whether the clock and the entries are more than one number of each run."""
+        """Whether the clock and the entries have more than one value per run."""
         return all(map(self._runs.has_steps, [*filter(None, [self._clock]), *self._used]))
 
     @property
@@ -161,10 +190,12 @@ class TimeCourses:
         self._expect_of_clock()
         subject = self._subject
         courses = {}
-        for own in subjects:
-            for entry, whole in zip(own.entries, self._grids(own), strict=True):
+        for table_subject in subjects:
+            for entry, full_grid in zip(
+                table_subject.entries, self._grids(table_subject), strict=True
+            ):
                 name = entry.name
-                grid = whole[whole >= self._begin] if self._begin else whole
+                grid = full_grid[full_grid >= self._begin] if self._begin else full_grid
                 if len(grid) > 1:
                     courses[name] = self._course(name, grid)
         theories = {entry.name for entry in subject.entries if entry.is_theory}
@@ -174,14 +205,14 @@ class TimeCourses:
         if measured:
             add_runs(subject, self._runs, measured, has_bands=self._has_bands)
         return [
-            self._table(own, [courses[e.name] for e in own.entries])
-            if all(entry.name in courses for entry in own.entries)
+            self._table(table_subject, [courses[entry.name] for entry in table_subject.entries])
+            if all(entry.name in courses for entry in table_subject.entries)
             else None
-            for own in subjects
+            for table_subject in subjects
         ]
 
     def _expect_of_clock(self) -> None:
-        """Check that each series has a row for each time. Those of a stepped model always have."""
+        """Check that each series has a row for each time. This always holds in a stepped model."""
         clock = self._clock
         if clock is None or any(run.horizon > 1 for run in self._records):
             return
@@ -196,11 +227,12 @@ class TimeCourses:
 
     def _grids(self, subject: Subject) -> list[Values]:
         """Return the grid of each entry. A formula without series has all steps of the others."""
-        own = [self._operands[entry.name] for entry in subject.entries]
-        grids = [self._runs.grid(names) for names in own if names]
-        every = np.unique(np.concatenate(grids)) if grids else self._runs.grid(self._used[:1])
+        operands = [self._operands[entry.name] for entry in subject.entries]
+        grids = [self._runs.grid(names) for names in operands if names]
+        common_grid = np.unique(np.concatenate(grids)) if grids else self._runs.grid(self._used[:1])
         return [
-            self._runs.grid(names) if names and not self._is_stacked else every for names in own
+            self._runs.grid(names) if names and not self._is_stacked else common_grid
+            for names in operands
         ]
 
     def _course(self, name: str, grid: Values) -> Course:
@@ -245,7 +277,9 @@ class TimeCourses:
         if is_total and not y_axis.is_titled:
             y_axis = replace(y_axis, name=f"{y_axis.name} so far")
         is_size = subject.estimate.estimator in ("sd", "rms")
-        if y_axis.least == 0 and not (is_size or all(c.is_never_negative for c in courses)):
+        if y_axis.least == 0 and not (
+            is_size or all(course.is_never_negative for course in courses)
+        ):
             y_axis = replace(y_axis, least=-math.inf)
         y_axis = replace(y_axis, has_zero=is_total and y_axis.scale == "linear")
         across = (
@@ -253,18 +287,18 @@ class TimeCourses:
         )
         sizes = np.array([size for course in courses for size in course.sizes])
         on_marks = self._on_marks(has_intervals=has_intervals)
-        more = dict.fromkeys(note for course in courses for note in course.notes)
+        extra_notes = dict.fromkeys(note for course in courses for note in course.notes)
         conditions = {CARRIED: not self._runs.is_carried.isdisjoint(used), THINNED: is_thinned}
-        more |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
-        more |= dict.fromkeys(note for note, holds in conditions.items() if holds)
-        more |= dict.fromkeys(subject.on_lacking_ends(rows) if has_room else ())
+        extra_notes |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
+        extra_notes |= dict.fromkeys(note for note, holds in conditions.items() if holds)
+        extra_notes |= dict.fromkeys(subject.on_lacking_ends(rows) if has_room else ())
         if is_total and y_axis.is_titled:
-            more["the values are totals up to each step"] = None
+            extra_notes["the values are totals up to each step"] = None
         if subject.failed:
             effect = (
                 "their curves are missing" if subject.arrangement.layout.is_grid else "left out"
             )
-            more[f"points without a result: {len(subject.failed):,} ({effect})"] = None
+            extra_notes[f"points without a result: {len(subject.failed):,} ({effect})"] = None
         named = {} if self._clock else source.words.named_steps()
         shown = [step for step in named if rows[STEP].min() <= step <= rows[STEP].max()]
         table = FigureTable(
@@ -274,7 +308,9 @@ class TimeCourses:
             subject.entries,
             Axis("share", least=0, most=1) if is_stacked else y_axis,
             subject.heading,
-            subject.all_notes([on_marks, subject.on_apart("curve"), runs_per_point(sizes)], *more),
+            subject.all_notes(
+                [on_marks, subject.on_apart("curve"), runs_per_point(sizes)], *extra_notes
+            ),
             number_axis(across, rows["place"].to_numpy(float), is_log="x" in subject.log),
             shows_intervals=has_intervals,
             clock=self._clock,
@@ -308,9 +344,9 @@ class TimeCourses:
         return numbers | {"low": low, "high": high}
 
     def _on_marks(self, *, has_intervals: bool) -> str:
-        found = self._subject.arrangement
+        arrangement = self._subject.arrangement
         is_pooled = self._subject.is_pooled.any()
-        mean = f"mean over {found.names(found.averaged)}" if is_pooled else "mean"
+        mean = f"mean over {arrangement.names(arrangement.averaged)}" if is_pooled else "mean"
         if self._is_stacked:
             return f"shares of the {mean}"
         if not self._has_bands:
@@ -329,23 +365,25 @@ def _rows(
 ) -> tuple[pd.DataFrame, bool]:
     """Return the rows of all curves, and whether any curve has been thinned."""
     first_cells = subject.arrangement.first_cells
-    most = steps_per_curve(len(first_cells) * len(courses), MAX_STEPS, MAX_ROWS)
+    max_steps = steps_per_curve(len(first_cells) * len(courses), MAX_STEPS, MAX_ROWS)
     parts = []
     is_thinned = False
-    for place, (course, own) in enumerate(zip(courses, numbers, strict=True)):
-        marks, is_neutral = theory_once(subject, subject.entries[place], own["value"])
+    for place, (course, entry_numbers) in enumerate(zip(courses, numbers, strict=True)):
+        marks, is_neutral = theory_once(subject, subject.entries[place], entry_numbers["value"])
         kept = []
         positions = np.arange(len(course.grid), dtype=float) if has_clock else course.grid
         for mark in marks:
-            steps = with_values(own["value"][mark], positions)
-            together = numbers if is_stacked else [own]  # the layers of a stack need the same steps
-            curves = np.array([each["value"][mark, steps] for each in together])
-            kept.append(steps[extreme_steps(curves, most, is_log="x" in subject.log)])
+            steps = with_values(entry_numbers["value"][mark], positions)
+            layers = (
+                numbers if is_stacked else [entry_numbers]
+            )  # the layers of a stack need the same steps
+            curves = np.array([layer["value"][mark, steps] for layer in layers])
+            kept.append(steps[extreme_steps(curves, max_steps, is_log="x" in subject.log)])
             is_thinned = is_thinned or len(kept[-1]) < len(steps)
         of_rows = np.repeat(marks, list(map(len, kept)))
         steps = np.concatenate(kept)
         rows = subject.rows(first_cells[of_rows], place, is_neutral=is_neutral)
-        names = dict.fromkeys([*("value", "low", "high", "runs"), *own])
-        columns = {name: own[name][of_rows, steps] for name in names}
+        names = dict.fromkeys([*("value", "low", "high", "runs"), *entry_numbers])
+        columns = {name: entry_numbers[name][of_rows, steps] for name in names}
         parts.append(rows.assign(step=course.grid[steps], **columns))
     return pd.concat(parts, ignore_index=True).astype({"runs": int}), is_thinned

@@ -1,4 +1,4 @@
-"""All that a figure needs of the points alone. A study's figures are checked with it before any run."""
+"""Arrange a figure from the points alone, so that figures can be checked before any run."""
 
 from __future__ import annotations
 
@@ -25,13 +25,19 @@ def placed(
 ) -> tuple[Arrangement, Controls | None]:
     """Return the cells of a figure with their roles, and their controls if it has any.
 
+    Args:
+        figure: The description of the figure.
+        points: All points of the study.
+        settings: The settings of each point, by label.
+        x_is_factor: Whether `x` is a factor, rather than the step or a result.
+
     Raises:
         UserError: A factor or a value is unknown, a factor cannot have its role, or a control is missing.
     """
-    layout, found = arrangement_of(figure, points, settings, x_is_factor=x_is_factor)
+    layout, arrangement = arrangement_of(figure, points, settings, x_is_factor=x_is_factor)
     if not figure.relative_to:
-        return found, None
-    return found, controls_of(figure, layout, found.cells.tolist(), points, settings)
+        return arrangement, None
+    return arrangement, controls_of(figure, layout, arrangement.cells.tolist(), points, settings)
 
 
 def expect_drawable(
@@ -42,12 +48,12 @@ def expect_drawable(
     Raises:
         ConfigurationError: A figure cannot be drawn from these points.
     """
-    for name, whole in figures.items():
-        figure = panels_of(with_full_names(whole, settings), settings)[0]
+    for name, declared in figures.items():
+        figure = panels_of(with_full_names(declared, settings), settings)[0]
         x = figure.x or STEP
         is_misspelt = x != STEP and bool(similar_names(x, factor_names(settings), likeness=0.8))
         needs_factor = figure.x is not None and figure.kind in ("box", "bar", "heatmap")
-        if figure.x is None:  # the results choose x, and so decide what is averaged
+        if figure.x is None:  # the results choose x, and thus the averaged factors
             figure = figure.model_copy(update={"kind": None})
         try:
             is_over_factor = is_factor(x, settings) or is_misspelt or needs_factor

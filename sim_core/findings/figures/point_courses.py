@@ -4,9 +4,9 @@ A formula such as `ill / size` is computed for each run and step, after final va
 forward and before any mean is taken. A formula of the settings and `step` alone is computed once for each
 point. `relative_to` divides the finished means, as it does over a factor.
 
-The steps of all runs may not fit into memory, so only sums are kept of a point's runs. The exceptions are
-the runs of controls, which every point needs for its pairs, and the runs of one point for its percentiles
-or for another estimate than its mean.
+The steps of all runs may not fit into memory, so only sums are kept of a point's runs. There are
+two exceptions. The runs of controls are kept, because every point is paired with them. The runs of
+one point at a time are kept for percentiles, or for an estimate other than the mean.
 """
 
 from __future__ import annotations
@@ -81,11 +81,13 @@ class _PointRuns:
             self.runs.update(zip(seeds, values, strict=True))
         lacking = np.full(values.shape[1], np.nan)
         for label, control in self._controls.items():
-            others = np.array([control.runs.get(seed, lacking) for seed in seeds])
-            differences = values - others
+            control_values = np.array([control.runs.get(seed, lacking) for seed in seeds])
+            differences = values - control_values
             is_pair = ~np.isnan(differences)
-            for sums, own in zip(self._pairs[label], (values, others, differences), strict=True):
-                sums.add_complete(np.where(is_pair, own, np.nan))
+            for sums, samples in zip(
+                self._pairs[label], (values, control_values, differences), strict=True
+            ):
+                sums.add_complete(np.where(is_pair, samples, np.nan))
 
     @cached_property
     def curve(self) -> Curve:
@@ -104,15 +106,15 @@ class _PointRuns:
 
     def percentiles(self) -> Values:
         """Return the `LEVELS` of the runs as `[5, n_places]`."""
-        found = np.full((len(LEVELS), len(self.curve.n)), np.nan)
+        percentiles = np.full((len(LEVELS), len(self.curve.n)), np.nan)
         if self.runs:
             values = np.array(list(self.runs.values()))
             is_whole = ~np.isnan(values).any(axis=0)
             is_partial = ~is_whole & ~np.isnan(values).all(axis=0)
-            found[:, is_whole] = np.percentile(values[:, is_whole], LEVELS, axis=0)
+            percentiles[:, is_whole] = np.percentile(values[:, is_whole], LEVELS, axis=0)
             if is_partial.any():  # this function is much slower
-                found[:, is_partial] = np.nanpercentile(values[:, is_partial], LEVELS, axis=0)
-        return found
+                percentiles[:, is_partial] = np.nanpercentile(values[:, is_partial], LEVELS, axis=0)
+        return percentiles
 
 
 def add_theory(subject: Subject, course: Course, clock: str | None) -> None:
@@ -138,10 +140,16 @@ def add_theory(subject: Subject, course: Course, clock: str | None) -> None:
 def add_runs(
     subject: Subject, runs: AlignedRuns, courses: Sequence[Course], *, has_bands: bool
 ) -> None:
-    """Add the numbers of each cell to the sums of some entries that are results of the runs.
+    """Add the numbers of each cell to the sums of the entries that are results of the runs.
 
-    A plain mean gets the column `sd` in place of its interval. Which interval is right depends on whether
-    all points have only the values 0 and 1.
+    A plain mean gets the column `sd` instead of an interval, because the type of interval depends
+    on whether all points have only the values 0 and 1.
+
+    Args:
+        subject: The resolved contents of the figure.
+        runs: The reader of the runs' series.
+        courses: The course of each entry. These are updated in place.
+        has_bands: Whether to compute the percentiles of the runs instead of an estimate.
     """
     cells: dict[str, list[int]] = {}
     for cell, label in enumerate(subject.labels):
@@ -155,8 +163,8 @@ def add_runs(
             course.of_controls[label] = point.estimated(estimate)["value"]
     has_pairs = bool(controls) and not estimate.needs_runs
     partners = {
-        label: {controls[cell]: of_controls[controls[cell]] for cell in own if has_pairs}
-        for label, own in cells.items()
+        label: {controls[cell]: of_controls[controls[cell]] for cell in point_cells if has_pairs}
+        for label, point_cells in cells.items()
     }
     for label, of_courses in reader.points(partners, keeps=has_bands or estimate.needs_runs):
         for place, (course, point) in enumerate(zip(courses, of_courses, strict=True)):
@@ -178,21 +186,23 @@ def add_runs(
                     divisors = course.of_controls[controls[cell]]
                     numbers = relative(of_point, divisors, estimate)
                     course.notes |= dict.fromkeys([ZERO_CONTROL] if (divisors == 0).any() else [])
-                columns = {name: own[np.newaxis] for name, own in numbers.items()}
+                columns = {name: values[np.newaxis] for name, values in numbers.items()}
                 course.sums.add(np.array([cell]), columns | {"runs": curve.n[np.newaxis]})
 
 
 def _ratios(
     course: Course, point: _PointRuns, control: _PointRuns, control_label: str, label: str
 ) -> dict[str, Values]:
-    own, other = (Samples(c.n, c.mean, c.sd) for c in (point.curve, control.curve))
-    ratios = ratios_of(own, other, point.pairs(control_label))
-    if (other.mean == 0).any():
+    samples, control_samples = (
+        Samples(curve.n, curve.mean, curve.sd) for curve in (point.curve, control.curve)
+    )
+    ratios = ratios_of(samples, control_samples, point.pairs(control_label))
+    if (control_samples.mean == 0).any():
         course.notes[ZERO_CONTROL] = None
     if label == control_label:
         nothing = np.full(len(course.grid), np.nan)
         return {"value": ratios.value, "low": nothing, "high": nothing}
-    if (ratios.is_unbounded & (other.mean != 0)).any():
+    if (ratios.is_unbounded & (control_samples.mean != 0)).any():
         course.notes[UNBOUNDED] = None
     return {"value": ratios.value, "low": ratios.low, "high": ratios.high}
 
@@ -200,7 +210,15 @@ def _ratios(
 def formula_values(
     course: Course, batch: Batch, grid: Values, series: Mapping[str, Values], clock: str | None
 ) -> Values:
-    """Return an entry as `[n_runs, len(grid)]`, given the runs' series on that grid."""
+    """Return the values of an entry as `[n_runs, len(grid)]`.
+
+    Args:
+        course: The course that holds the entry's formula.
+        batch: The runs, which provide the settings.
+        grid: The steps or times.
+        series: The runs' series on `grid`, by name.
+        clock: The series that holds the time, or None for steps.
+    """
     operands = {}
     for name in course.formula.operands:
         if name in course.series:
@@ -209,7 +227,7 @@ def formula_values(
             operands[name] = grid
         else:
             settings = (setting_of(run, name) for run in batch.records)
-            numbers = [v if isinstance(v, int | float) else np.nan for v in settings]
+            numbers = [value if isinstance(value, int | float) else np.nan for value in settings]
             operands[name] = np.array(numbers, dtype=float)[:, np.newaxis]
     return drawable(evaluated(course.formula, operands, (len(batch.records), len(grid))))
 
@@ -234,32 +252,42 @@ class _Reader:
     def points(
         self, controls: Mapping[str, Mapping[str, Sequence[_PointRuns]]], *, keeps: bool
     ) -> Iterator[tuple[str, list[_PointRuns]]]:
-        """Yield the runs of each point for each entry. `controls` has the controls of each point to read."""
+        """Yield each point's label and its runs for each entry.
+
+        `controls` maps the label of each point to read to that point's controls.
+        """
         if not controls:
             return
 
         def empty(label: str) -> list[_PointRuns]:
             return [
                 _PointRuns(
-                    len(c.grid), {x: own[k] for x, own in controls[label].items()}, keeps=keeps
+                    len(course.grid),
+                    {
+                        control: control_runs[index]
+                        for control, control_runs in controls[label].items()
+                    },
+                    keeps=keeps,
                 )
-                for k, c in enumerate(self._courses)
+                for index, course in enumerate(self._courses)
             ]
 
         unread = dict.fromkeys(controls)
         n_places = max(len(course.grid) for course in self._courses)
-        for label, batches in groupby(self._runs.batches(controls, n_places), lambda b: b.label):
+        for label, batches in groupby(
+            self._runs.batches(controls, n_places), lambda batch: batch.label
+        ):
             del unread[label]
-            found = empty(label)
-            waiting: list[dict[Seed, list[Values]]] = [{} for _ in found]
+            point_runs = empty(label)
+            waiting: list[dict[Seed, list[Values]]] = [{} for _ in point_runs]
             for batch in batches:
-                for course, point, own in zip(self._courses, found, waiting, strict=True):
+                for course, point, pending in zip(self._courses, point_runs, waiting, strict=True):
                     values = self._values(course, batch)
                     if self._seeds_per_draw:
-                        self._add_draws(point, batch, values, own)
+                        self._add_draws(point, batch, values, pending)
                     else:
                         point.add([run.pairing for run in batch.records], values)
-            yield label, found
+            yield label, point_runs
         yield from ((label, empty(label)) for label in unread)
 
     def _values(self, course: Course, batch: Batch) -> Values:

@@ -43,7 +43,7 @@ def cell_means(subject: Subject, entry: Entry) -> CellMeans:
         return _of_theory(subject, entry)
     labels = subject.labels
     means = subject.source.means(entry.name)
-    # A run that is still to come is no missing value.
+    # A run that has not ended yet does not count as a missing value.
     runs = (run for run in per_draw(subject.source.runs) if run.state in ENDED)
     n_missing = Counter(run.label for run in runs if not _has_value(run, entry.name))
     fields = {"value": "mean", "low": "ci_low", "high": "ci_high", "runs": "n"}
@@ -61,11 +61,11 @@ def cell_means(subject: Subject, entry: Entry) -> CellMeans:
         divisors = estimates_at(subject, entry, controls)["value"]
         numbers |= relative(numbers, divisors, estimate)
         return CellMeans(numbers, [ZERO_CONTROL] if (divisors == 0).any() else [])
-    own, of_controls = (
-        Samples(*(_column(means, each, field) for field in ("n", "mean", "sd")))
-        for each in (labels, controls)
+    samples, of_controls = (
+        Samples(*(_column(means, point_labels, field) for field in ("n", "mean", "sd")))
+        for point_labels in (labels, controls)
     )
-    ratios = ratios_of(own, of_controls, _pairs(subject, entry.name, controls))
+    ratios = ratios_of(samples, of_controls, _pairs(subject, entry.name, controls))
     is_control = np.array(labels) == np.array(controls)
     numbers["value"] = ratios.value
     numbers["low"] = np.where(is_control, np.nan, ratios.low)
@@ -96,7 +96,14 @@ def single_runs(subject: Subject, entry: Entry, labels: Sequence[str] = ()) -> p
 
 
 def axis_of(subject: Subject, values: Values, runs: pd.DataFrame, *, is_log: bool) -> Axis:
-    """Return the axis of some values. Intervals are cut at 0 only if no single run is negative."""
+    """Return the axis for the values. Intervals are cut at 0 only if no single run is negative.
+
+    Args:
+        subject: The resolved contents of the figure.
+        values: The values that the axis must show.
+        runs: The single runs, with the column `value`.
+        is_log: Whether to use a logarithmic scale.
+    """
     axis = values_axis(subject, values, is_log=is_log)
     is_signed = (runs["value"] < 0).any() and subject.estimate.estimator not in ("sd", "rms")
     return replace(axis, least=-np.inf) if axis.least == 0 and is_signed else axis
@@ -122,8 +129,8 @@ def _of_theory(subject: Subject, entry: Entry) -> CellMeans:
     if subject.controls is not None:
         values = divided(values, at(subject.controls.labels))
     nothing = np.full(len(values), np.nan)
-    none = np.zeros(len(values))
-    numbers = {"value": values, "low": nothing, "high": nothing, "runs": none, "missing": none}
+    zeros = np.zeros(len(values))
+    numbers = {"value": values, "low": nothing, "high": nothing, "runs": zeros, "missing": zeros}
     return CellMeans(numbers, [])
 
 

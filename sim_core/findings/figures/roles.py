@@ -50,13 +50,13 @@ Settings = Mapping[str, Mapping[str, Any]]
 
 def is_factor(name: str, settings: Settings) -> bool:
     """Return whether a name in a figure stands for a setting, and not for a result."""
-    return name == POINT or any(name in own for own in settings.values())
+    return name == POINT or any(name in point_settings for point_settings in settings.values())
 
 
 def with_full_names(figure: Figure, settings: Settings, results: Container[str] = ()) -> Figure:
     """Return a figure whose roles have plain names in place of short ones, such as `cfg.rate` for `rate`.
 
-    As `x`, a name among the `results` stays the name of that result or series.
+    If `x` is among the `results`, it is left unchanged, since it names that result or series.
     """
 
     def in_full(name: str) -> str:
@@ -73,21 +73,27 @@ def panels_of(figure: Figure, settings: Settings) -> list[Figure]:
     if OUTCOME not in figure.facet or is_factor(OUTCOME, settings):
         return [figure]
     facet = tuple(name for name in figure.facet if name != OUTCOME)
-    values = [figure.y[k : k + 1] for k in range(max(1, len(figure.y)))]
+    values = [figure.y[index : index + 1] for index in range(max(1, len(figure.y)))]
     return [figure.model_copy(update={"y": y, "facet": facet}) for y in values]
 
 
 def arrangement_of(
     figure: Figure, points: Sequence[PointResult], settings: Settings, *, x_is_factor: bool
 ) -> tuple[Layout, Arrangement]:
-    """Return the cells that a figure selects, and their arrangement. Its `x` has been chosen.
+    """Return the cells that a figure selects, and their arrangement.
+
+    Args:
+        figure: The description of the figure, whose `x` has already been chosen.
+        points: All points of the study.
+        settings: The settings of each point, by label.
+        x_is_factor: Whether `x` is a factor, rather than the step or a result.
 
     Raises:
         UserError: A factor or a value is unknown, or a factor cannot have its role.
     """
     figure = with_full_names(figure, settings)
     labels = set(selected(settings, figure.where))
-    chosen = [_in_parts(p, figure.where, settings) for p in points if p.label in labels]
+    chosen = [_in_parts(point, figure.where, settings) for point in points if point.label in labels]
     across = [figure.x] if x_is_factor and figure.x else []
     asked = [*across, *figure.color, *figure.facet]
     _expect_factors(asked, settings, figure)
@@ -104,8 +110,8 @@ def arrangement_of(
             f"x: all these points have the same {names[0]}. Choose a factor that varies"
         )
     colors, panels = (
-        [places[name] for name in map(plain_name, own) if name in places]
-        for own in (figure.color, figure.facet)
+        [places[name] for name in map(plain_name, role_keys) if name in places]
+        for role_keys in (figure.color, figure.facet)
     )
     for axis in panels:
         if len(layout.factors[axis].levels) > MAX_PANELS:
@@ -123,9 +129,9 @@ def arrangement_of(
             colors.append(of_parts)
         elif len(panels) < MAX_FACETS and len(layout.factors[of_parts].levels) <= MAX_PANELS:
             panels.append(of_parts)
-    found = arrange(layout, x, colors, panels, figure.kind)
+    arrangement = arrange(layout, x, colors, panels, figure.kind)
     where = [f"where {in_words(figure.where)}"] if figure.where else []
-    return layout, replace(found, notes=(*where, *found.notes, *notes))
+    return layout, replace(arrangement, notes=(*where, *arrangement.notes, *notes))
 
 
 def layout_with(
@@ -134,9 +140,15 @@ def layout_with(
     settings: Settings,
     among: Sequence[PointResult] = (),
 ) -> Layout | None:
-    """Return the layout of the answer. If `part` may have replaced one of the `keys`, return one of settings.
+    """Return the layout of the answer. A layout may repeat a point.
 
-    `among` has all points of the study, if `points` are a slice. A layout may repeat a point.
+    If `part` may have replaced one of the `keys`, return a layout of the settings instead.
+
+    Args:
+        keys: The settings that the figure names.
+        points: The points to lay out.
+        settings: The settings of each point, by label.
+        among: All points of the study, if `points` is a slice.
     """
     layout = layout_of(points, among=among)
     if layout is None or layout.of_parts is None:
@@ -147,7 +159,9 @@ def layout_with(
     if not names <= {factor.name for factor in layout.factors if not factor.is_of_parts}:
         return layout_of(points, among=among, by_parts=False)
     name = of_parts[0] if of_parts else layout.of_parts.name  # it may be `study.part`
-    factors = (replace(f, name=name) if f.is_of_parts else f for f in layout.factors)
+    factors = (
+        replace(factor, name=name) if factor.is_of_parts else factor for factor in layout.factors
+    )
     return replace(layout, factors=tuple(factors))
 
 
@@ -214,13 +228,15 @@ def _layout(
     if keys_of_part:  # a shared point is in each of its parts
         cells = [(place, (part,)) for place, parts in cells for part in parts]
     labels = [base.labels[place] for place, _ in cells]
-    columns = {f.name: [f.values[place] for place, _ in cells] for f in base.factors}
+    columns = {factor.name: [factor.values[place] for place, _ in cells] for factor in base.factors}
     is_x_a_factor = of_answer is not None and {*names[:1]} <= columns.keys()
     for name, key in asked.items():
         if key in keys_of_part:
             columns[name] = [parts[0] for _, parts in cells]
         elif name not in columns:
-            columns[name] = [settings[x].get(key, x if key == POINT else None) for x in labels]
+            columns[name] = [
+                settings[label].get(key, label if key == POINT else None) for label in labels
+            ]
     followers = []
     if POINT in names or (has_x and not is_x_a_factor):
         followers = _followers(columns, names)
@@ -245,7 +261,11 @@ def _in_parts(point: PointResult, where: Where, settings: Settings) -> PointResu
     """Return a point with only those of its parts that `where` selects."""
     if len(point.parts) < 2:
         return point
-    asked = {k: v for k, v in conditions_of(where).items() if is_part(k, settings[point.label])}
+    asked = {
+        key: values
+        for key, values in conditions_of(where).items()
+        if is_part(key, settings[point.label])
+    }
     parts = (part for part in point.parts if is_in_slice(dict.fromkeys(asked, part), asked))
     return replace(point, parts=tuple(parts))
 
@@ -256,7 +276,7 @@ def is_part(key: str, settings: Mapping[str, Any]) -> bool:
 
 
 def _unwrapped(values: list[Any]) -> list[Any]:
-    """Return the numbers of lists that have one number each. A script that loops over a list is swept so.
+    """Unwrap lists of one number each, which arise in sweeps of a script that loops over a list.
 
     >>> _unwrapped(["[0.5]", "[2]"]), _unwrapped(["[1]", "[1, 2]"])
     ([0.5, 2], ['[1]', '[1, 2]'])

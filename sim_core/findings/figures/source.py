@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Source:
-    """What figures are made from. Another program's table has only runs."""
+    """The data that figures are made from. A table from another program provides only runs."""
 
     runs: Sequence[RunRecord]
     sweep: Sweep | None = None
@@ -46,7 +46,7 @@ class Source:
     known_means: Mapping[str, Mapping[str, Interval]] = field(default_factory=dict)
     """The means that the answer has computed already, by label and metric."""
     titles: Mapping[str, str] = field(default_factory=dict)
-    """The titles of one figure, which come before those of the study."""
+    """The titles of one figure, which take precedence over those of the study."""
 
     def with_titles(self, titles: Mapping[str, str]) -> Source:
         """Return the source for a figure that has titles of its own."""
@@ -64,7 +64,7 @@ class Source:
 
     @cached_property
     def meanings(self) -> Meanings:
-        """What the metrics mean."""
+        """The meanings of the metrics."""
         return meanings_of(self.runs)
 
     @cached_property
@@ -97,14 +97,15 @@ class Source:
         examples = self.finished[:1]
         if self.ledger is None or not examples or examples[0].horizon > 1:
             return False
-        # A function's single numbers are stored as series too, so only their lengths tell.
+        # A function's single numbers are stored as series too, so only the length tells them apart.
         stored = stored_series(self.ledger, examples).get(metric)
         if stored is None:
             return False
-        found = (
-            own.get(stored, np.empty(0)) for _, own in series_of(self.ledger, examples, {stored})
+        stored_values = (
+            run_series.get(stored, np.empty(0))
+            for _, run_series in series_of(self.ledger, examples, {stored})
         )
-        return any(np.count_nonzero(~np.isnan(values)) > 1 for values in found)
+        return any(np.count_nonzero(~np.isnan(values)) > 1 for values in stored_values)
 
     @property
     def outcomes(self) -> list[str]:
@@ -121,14 +122,14 @@ class Source:
         return {label: point[metric] for label, point in zip(labels, points, strict=True)}
 
     def response(self, layout: Layout, metric: str) -> Response | None:
-        """Return what the answer has found for a metric, if the answer is about these same cells."""
+        """Return the answer's response for a metric, if the answer covers the same cells."""
         sweep = self.sweep
         if sweep is None:
             return None
         if (sweep.layout.labels, sweep.layout.factors) != (layout.labels, layout.factors):
             return None
-        every = (*sweep.further, *sweep.responses, sweep.lead)
-        return next((each for each in every if each.metric == metric), None)
+        responses = (*sweep.further, *sweep.responses, sweep.lead)
+        return next((response for response in responses if response.metric == metric), None)
 
     def strongest_first(self, layout: Layout, metric: str) -> list[int]:
         """Return the factors of a layout in the order of their effect on a metric."""
@@ -137,5 +138,6 @@ class Source:
             return self.sweep.axes(response)
         factors = layout.factors
         return sorted(
-            range(len(factors)), key=lambda k: (not factors[k].is_number, -len(factors[k].levels))
+            range(len(factors)),
+            key=lambda axis: (not factors[axis].is_number, -len(factors[axis].levels)),
         )

@@ -18,9 +18,10 @@ from quorumlab.sim_core.findings.figures.axes import Axis
 Kind = Literal[
     "curves", "map", "scatter", "columns", "bars", "phases", "boxes", "ecdf", "pairs", "courses", "areas"
 ]  # fmt: skip
-"""What the marks are. `curves`, `map`, `scatter` and `columns` have estimates over a factor, and `bars`
-stacked shares. `phases` has the most frequent value of a category, `boxes` and `ecdf` the distribution of
-runs, and `pairs` two estimates of each point. `courses` and `areas` are over time."""
+"""The type of the marks. `curves`, `map`, `scatter` and `columns` have estimates over a factor, and
+`bars` stacked shares. `phases` has the most frequent value of a category, `boxes` and `ecdf` the
+distribution of runs, and `pairs` two estimates of each point. `courses` and `areas` are over time.
+"""
 NUMBERS = ("value", "low", "high", "runs")
 INTERNAL = ("cell", "entry", "is_neutral", "is_pooled", "place", "missing")
 FEWEST_STEPS = 20
@@ -47,7 +48,7 @@ class Entry(NamedTuple):
 
 @dataclass(frozen=True)
 class FigureTable:
-    """All that a picture shows. `to_frame` gives its rows as users read them."""
+    """The complete contents of a picture. `to_frame` returns the rows in the form for users."""
 
     kind: Kind
     rows: pd.DataFrame
@@ -65,7 +66,7 @@ class FigureTable:
     y_axis: Axis
     title: str
     notes: tuple[str, ...]
-    """Lines that say what the marks are, and what is averaged or left out."""
+    """Lines that describe the marks, and report averages and omissions."""
     x_axis: Axis | None = None
     """None if the horizontal axis has names."""
     shows_intervals: bool = True
@@ -73,7 +74,7 @@ class FigureTable:
     on_intervals: str = ""
     """Why the intervals are not shown, if they would hide the curves."""
     on_runs: str = ""
-    """The words for the numbers of runs, for a heading above several tables."""
+    """The note on the numbers of runs, for a heading above several tables."""
     shows_groups: bool = False
     """Whether the runs form two groups, so that the single runs say more than their mean."""
     clock: str | None = None
@@ -81,11 +82,11 @@ class FigureTable:
     run_rows: pd.DataFrame | None = None
     """With `kind: runs`, rows like `rows` for the single runs, with their `replicate`."""
     quantities: str = ""
-    """What the entries are, for the caption, if the axis does not say it."""
+    """A description of the entries for the caption, if the axis does not name them."""
     threshold: float | None = None
     """In a heat map, the value at which a line divides the cells, such as 0 between growth and decline."""
     title_of_entries: str = ""
-    """The words above the legend of the entries."""
+    """The title of the legend of the entries."""
     named_steps: tuple[tuple[float, str], ...] = ()
     """In a time course, the place and the title of each step that has one."""
 
@@ -95,7 +96,10 @@ class FigureTable:
         shown = self.arrangement.shown
         if self.kind not in ("scatter", "pairs") and self.run_rows is None:
             return shown
-        return [*shown, *(k for k in range(len(self.arrangement.layout.factors)) if k not in shown)]
+        return [
+            *shown,
+            *(axis for axis in range(len(self.arrangement.layout.factors)) if axis not in shown),
+        ]
 
     def to_frame(self) -> pd.DataFrame:
         """Return the rows, with the factors by their plain names.
@@ -104,21 +108,23 @@ class FigureTable:
         """
         rows = self.rows
         if self.run_rows is not None:
-            parts = [own for own in (rows, self.run_rows) if len(own)] or [self.run_rows]
+            parts = [frame for frame in (rows, self.run_rows) if len(frame)] or [self.run_rows]
             order = dict.fromkeys(
-                name for name in (*rows, "replicate") if any(name in p for p in parts)
+                name for name in (*rows, "replicate") if any(name in part for part in parts)
             )
             rows = pd.concat(parts, ignore_index=True)[list(order)].astype({"replicate": "Int64"})
         columns: dict[str, Any] = {}
         if "step" in rows and self.clock is None:
             columns["step"] = rows["step"]
-        columns["outcome"] = np.array([each.words for each in self.entries], object)[rows["entry"]]
+        columns["outcome"] = np.array([entry.words for entry in self.entries], object)[
+            rows["entry"]
+        ]
         if self.kind == "phases":
             columns["outcome"][rows["value"].isna()] = None
         columns |= {name: rows[name] for name in rows.columns if name not in (*INTERNAL, "step")}
         if "step" in columns and not np.array_equal(rows["step"], rows["place"]):
             columns["time"] = rows["place"]
-        first: dict[str, Any] = {}
+        leading_columns: dict[str, Any] = {}
         for axis in self.factors:
             factor = self.arrangement.layout.factors[axis]
             values = np.array(factor.values, dtype=object)[rows["cell"]]
@@ -127,10 +133,10 @@ class FigureTable:
             if axis not in self.arrangement.shown:
                 values[rows["is_pooled"] | rows["is_neutral"]] = None
             is_taken = factor.name in (*columns, self.clock)
-            first[f"parameters.{factor.name}" if is_taken else factor.name] = values
+            leading_columns[f"parameters.{factor.name}" if is_taken else factor.name] = values
         if self.clock is not None:
-            first[self.clock] = rows["place"]
-        return pd.DataFrame(first | columns, index=rows.index).reset_index(drop=True)
+            leading_columns[self.clock] = rows["place"]
+        return pd.DataFrame(leading_columns | columns, index=rows.index).reset_index(drop=True)
 
     def thinned(self, most_steps: int, most_rows: int) -> FigureTable:
         """Return time courses with fewer steps, for a picture that cannot show all. See `extreme_steps`."""
@@ -157,12 +163,12 @@ def _thinned(
     is_log: bool,
 ) -> pd.DataFrame:
     groups = rows.groupby(keys, sort=False).indices
-    most = steps_per_curve(len(groups) * n_stacked, most_steps, most_rows)
+    max_steps = steps_per_curve(len(groups) * n_stacked, most_steps, most_rows)
     values = rows["value"].to_numpy()
     kept = []
-    for own in groups.values():
-        stacked = np.reshape(own, (n_stacked, -1))
-        kept.append(stacked[:, extreme_steps(values[stacked], most, is_log=is_log)].ravel())
+    for row_indices in groups.values():
+        stacked = np.reshape(row_indices, (n_stacked, -1))
+        kept.append(stacked[:, extreme_steps(values[stacked], max_steps, is_log=is_log)].ravel())
     if sum(map(len, kept)) == len(rows):
         return rows
     return rows.iloc[np.sort(np.concatenate(kept))]
@@ -182,7 +188,8 @@ def extreme_steps(curves: Values, most: int, *, is_log: bool = False) -> Codes:
     A mean over each span would flatten a narrow peak, and every Nth step would miss it, or turn a fast
     cycle into a slow one. The lowest and the highest value of each span look like the whole curve, and
     each is the true value of a step. The ends of the curves and one place of each gap are kept too.
-    A logarithmic axis stretches the first steps, so with `is_log` each power of ten gets equally many.
+    A logarithmic axis stretches the first steps, so with `is_log` each power of ten gets the same
+    number of places.
 
     >>> extreme_steps(np.array([[1, 1, 9, 1, 0, 1, 1, 1, 1, 2, 1, 1.0]]), most=4).tolist()
     [0, 2, 4, 6, 9, 11]
@@ -192,8 +199,13 @@ def extreme_steps(curves: Values, most: int, *, is_log: bool = False) -> Codes:
         return np.arange(n_steps)
     if is_log:
         ends = [0, *(10**power for power in range(1, math.ceil(math.log10(n_steps)))), n_steps]
-        each = most // (len(ends) - 1)
-        return np.concatenate([a + extreme_steps(curves[:, a:b], each) for a, b in pairwise(ends)])
+        steps_per_decade = most // (len(ends) - 1)
+        return np.concatenate(
+            [
+                start + extreme_steps(curves[:, start:stop], steps_per_decade)
+                for start, stop in pairwise(ends)
+            ]
+        )
     width = math.ceil(n_steps / max(1, most // (2 * n_curves)))
     padded = np.pad(curves, ((0, 0), (0, -n_steps % width)), mode="edge")
     spans = padded.reshape(n_curves, -1, width)

@@ -43,7 +43,9 @@ def tables_of(figure: Figure, source: Source) -> list[FigureTable]:
     """
     if not source.finished or not (figure.y or source.outcomes or figure.x == STEP):
         raise UserError("no run has a result to draw")
-    source = source.with_titles({k: v for k, v in figure.titles.items() if k not in ROLES})
+    source = source.with_titles(
+        {name: title for name, title in figure.titles.items() if name not in ROLES}
+    )
     if figure.x is not None and not is_factor(figure.x, source.settings):
         figure = with_full_names(
             figure, source.settings, {*metric_names(source.runs), *source.series}
@@ -68,8 +70,11 @@ def _tables(panels: Sequence[Figure], source: Source) -> list[FigureTable]:
     figure = panels[0]
     tables = _over_time(panels, source)
     if tables is None or isinstance(tables, str):
-        found = (_of_final_values(panel, source) for panel in panels)
-        return [replace(t, notes=(*t.notes, tables)) if tables else t for t in found]
+        final_tables = (_of_final_values(panel, source) for panel in panels)
+        return [
+            replace(table, notes=(*table.notes, tables)) if tables else table
+            for table in final_tables
+        ]
     for panel, table in zip(panels, tables, strict=True):
         if table is None:
             name = f"{some(panel.y)} has none" if panel.y else "these runs have none"
@@ -108,7 +113,9 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     if across:
         arrangement = with_lines(arrangement)
     arrangement = titled_arrangement(arrangement, figure, source.words)
-    entries = [e._replace(is_theory=values.is_theory(e.name, source.finished)) for e in entries]
+    entries = [
+        entry._replace(is_theory=values.is_theory(entry.name, source.finished)) for entry in entries
+    ]
     results = [entry.name for entry in entries if not entry.is_theory]
     if not results:
         raise UserError(
@@ -120,7 +127,9 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
     runs = values.with_values(_with_x(source, across), names, source.ledger)
     labels = set(arrangement.layout.labels)
     title = some(list(figure.y or names))
-    if not any(r.metrics.get(n) is not None for r in runs if r.label in labels for n in results):
+    if not any(
+        run.metrics.get(name) is not None for run in runs if run.label in labels for name in results
+    ):
         raise UserError(f"no run of these points has a value of {title}")
     notes = tuple(
         values.what_it_is(name, runs, source.is_last_value) for name in (*across, *results)
@@ -199,7 +208,7 @@ def _expect_suitable(figure: Figure, entries: Sequence[Entry], *, is_of_category
 
 
 def _with_default_axes(figure: Figure, source: Source, metric: str) -> Figure:
-    """Return a figure with `x`, and with the rows of a heat map: the strongest factors without a role."""
+    """Fill in a missing `x` and a heat map's rows with the strongest factors that have no role."""
     needs_rows = figure.kind == "heatmap" and not figure.color
     if figure.kind == "ecdf" or (figure.x and not needs_rows):
         return figure
@@ -208,7 +217,7 @@ def _with_default_axes(figure: Figure, source: Source, metric: str) -> Figure:
     taken = {*map(plain_name, (figure.x or "", *figure.color, *figure.facet))}
     free = []
     if layout is not None and not layout.has_own_names:
-        names = (layout.factors[k].name for k in source.strongest_first(layout, metric))
+        names = (layout.factors[axis].name for axis in source.strongest_first(layout, metric))
         free = [name for name in names if name not in taken]
     x = figure.x or (free.pop(0) if free else POINT)
     return figure.model_copy(
@@ -217,7 +226,7 @@ def _with_default_axes(figure: Figure, source: Source, metric: str) -> Figure:
 
 
 def _with_x(source: Source, across: Sequence[str]) -> Sequence[RunRecord]:
-    """Return the runs with the outcome on the horizontal axis. Its error also names the factors."""
+    """Return the runs with the outcome of `x`. The error for an unknown name also lists factors."""
     if not across:
         return source.runs
     try:
@@ -232,7 +241,7 @@ def _with_x(source: Source, across: Sequence[str]) -> Sequence[RunRecord]:
 def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | None] | str | None:
     """Return the table of each panel, or None if `x` is neither `step` nor a clock.
 
-    If `x` is a column of a log, and only its order keeps it from being a clock, return a note on that.
+    If `x` is a column of a log, and would be a clock if it were sorted, return a note that says so.
     """
     figure = panels[0]
     x = figure.x
@@ -249,7 +258,7 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
         _entries(panel, source) or _first_series(source, series, clock) for panel in panels
     ]
     if clock is not None and not _are_series(
-        [e for own in of_panels for e in own], clock, series, source
+        [entry for panel_entries in of_panels for entry in panel_entries], clock, series, source
     ):
         return None
     if not all(of_panels):
@@ -258,17 +267,17 @@ def _over_time(panels: Sequence[Figure], source: Source) -> list[FigureTable | N
     arrangement = titled_arrangement(arrangement, figure, source.words)
     estimate = Estimate(figure.estimator, figure.errorbar)
     subjects = []
-    for panel, own in zip(panels, of_panels, strict=True):
-        _expect_suitable(panel, own, is_of_category=False)
-        entries = entries_over_time(own, series, source, clock)
+    for panel, panel_entries in zip(panels, of_panels, strict=True):
+        _expect_suitable(panel, panel_entries, is_of_category=False)
+        entries = entries_over_time(panel_entries, series, source, clock)
         is_plain = len(entries) == 1 and controls is None
         title = "" if is_plain else _title(panel.y or [entries[0].name], panel, source)
         subjects.append(
             Subject(source, arrangement, entries, title, controls, figure.log, (), estimate)
         )
-    every = tuple(dict.fromkeys(entry for subject in subjects for entry in subject.entries))
-    whole = replace(subjects[0], entries=every)
-    courses = TimeCourses(whole, series, clock, kind=figure.kind)
+    all_entries = tuple(dict.fromkeys(entry for subject in subjects for entry in subject.entries))
+    combined = replace(subjects[0], entries=all_entries)
+    courses = TimeCourses(combined, series, clock, kind=figure.kind)
     if clock is not None and not courses.has_series:
         return None
     if courses.does_clock_fall:

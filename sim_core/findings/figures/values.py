@@ -1,4 +1,4 @@
-"""Resolve the entries of `y`, give each run their values, and say in words what these are."""
+"""Resolve the entries of `y`, compute their values for each run, and describe them."""
 
 from __future__ import annotations
 
@@ -33,14 +33,21 @@ def entries_of(name: str, runs: Sequence[RunRecord]) -> list[Entry]:
         names = shares_of_category(runs, name)
     else:
         counts = count_names(runs)
-        names = [n for n in metric_names(runs) if n in counts and n.startswith(f"{name}.")]
-    return [Entry(each, each[len(name) + 1 :]) for each in names] or [Entry(name, name)]
+        names = [
+            metric
+            for metric in metric_names(runs)
+            if metric in counts and metric.startswith(f"{name}.")
+        ]
+    return [Entry(metric, metric[len(name) + 1 :]) for metric in names] or [Entry(name, name)]
 
 
 def category_of(entries: Sequence[Entry], runs: Sequence[RunRecord]) -> str | None:
     """Return the category of which all entries are shares, such as `winner` for `winner=red`."""
     for name in category_names(runs):
-        if all(e.name.startswith(f"{name}=") and e.name[len(name) + 1 :][:1] != "=" for e in entries):  # fmt: skip
+        if all(
+            entry.name.startswith(f"{name}=") and entry.name[len(name) + 1 :][:1] != "="
+            for entry in entries
+        ):
             return name
     return None
 
@@ -48,33 +55,46 @@ def category_of(entries: Sequence[Entry], runs: Sequence[RunRecord]) -> str | No
 def with_rest(
     runs: Sequence[RunRecord], entries: Sequence[Entry], category: str, labels: Container[str]
 ) -> tuple[Sequence[RunRecord], list[Entry]]:
-    """Return the runs and the entries with the shares of the runs that have none of the entries' values.
+    """Return the runs and entries, extended by the share of runs that match none of the entries.
 
-    Without them, one win in ten games would fill half of a bar whose other games had no winner.
+    Without that share, one win in ten games would fill half of a bar whose other games had no
+    winner.
+
+    Args:
+        runs: The runs, which get a metric for each possible new entry.
+        entries: The entries for the values of the category.
+        category: The name of the category.
+        labels: The points that are drawn. An entry is added only if it occurs in their runs.
     """
     is_complete = {*shares_of_category(runs, category)} <= {entry.name for entry in entries}
     taken = {entry.words for entry in entries}
     words = ["a number", "no value"] if is_complete else ["other"]
-    rest = [Entry(f"{category} is {w}", f"({w})" if w in taken else w, is_rest=True) for w in words]
+    rest = [
+        Entry(f"{category} is {word}", f"({word})" if word in taken else word, is_rest=True)
+        for word in words
+    ]
 
     def shares(run: RunRecord) -> dict[str, float | None]:
         named = [run.metrics.get(entry.name) for entry in entries]
         if None in named:  # the run has failed, or has not kept its string
             return {entry.name: None for entry in rest} if run.metrics else {}
         is_number = is_complete and run.metrics.get(category) is not None
-        own = rest[0] if is_number else rest[-1]
-        return {entry.name: float(entry is own and not any(named)) for entry in rest}
+        rest_entry = rest[0] if is_number else rest[-1]
+        return {entry.name: float(entry is rest_entry and not any(named)) for entry in rest}
 
-    found = with_metrics(runs, shares)
-    drawn = [run for run in found if run.label in labels]
-    return found, [*entries, *(e for e in rest if any(run.metrics.get(e.name) for run in drawn))]
+    extended_runs = with_metrics(runs, shares)
+    drawn = [run for run in extended_runs if run.label in labels]
+    return extended_runs, [
+        *entries,
+        *(entry for entry in rest if any(run.metrics.get(entry.name) for run in drawn)),
+    ]
 
 
 def formula_of(text: str, known: Container[str]) -> Formula:
     """Return the formula of a `y`. A known name is taken whole, whatever its characters.
 
     Raises:
-        UserError: It cannot be read.
+        UserError: The formula cannot be parsed.
     """
     try:
         return Formula(text, (text,)) if text in known else parse_formula(text)
@@ -83,7 +103,7 @@ def formula_of(text: str, known: Container[str]) -> Formula:
 
 
 def evaluated(formula: Formula, operands: Mapping[str, Values], shape: tuple[int, ...]) -> Values:
-    """Return a formula's value for arrays of operands that broadcast to a shape, or NaN where it has none."""
+    """Evaluate a formula on arrays that broadcast to `shape`. Undefined values are NaN."""
     if formula.only_operand is not None:
         return np.broadcast_to(operands[formula.only_operand], shape)
 
@@ -96,7 +116,7 @@ def evaluated(formula: Formula, operands: Mapping[str, Values], shape: tuple[int
     if not operands:
         return np.full(shape, value())
     columns = np.broadcast_arrays(*operands.values())
-    values = np.fromiter(map(value, *(own.ravel().tolist() for own in columns)), float)
+    values = np.fromiter(map(value, *(column.ravel().tolist() for column in columns)), float)
     return np.broadcast_to(values.reshape(columns[0].shape), shape)
 
 
@@ -124,7 +144,7 @@ def with_values(
 
 
 def is_fixed_setting(name: str, runs: Sequence[RunRecord]) -> bool:
-    """Return whether a name is a numeric setting that all runs of a point share. A drawn one is not."""
+    """Return whether a name is a numeric setting that is not drawn, and so is fixed per point."""
     drawn = {key for run in runs[:1] for key in run.drawn or ()}
     return is_numeric_setting(runs, name) and not overlap([name, f"parameters.{name}"], drawn)
 
@@ -132,10 +152,10 @@ def is_fixed_setting(name: str, runs: Sequence[RunRecord]) -> bool:
 def is_theory(name: str, runs: Sequence[RunRecord]) -> bool:
     """Return whether a name, which the runs do not have yet, is a formula of the parameters alone."""
     known = metric_names(runs)
-    if name in known or any(name.startswith(f"{each}=") for each in category_names(runs)):
+    if name in known or any(name.startswith(f"{category}=") for category in category_names(runs)):
         return False
     operands = formula_of(name, known).operands
-    return all(each not in known and is_fixed_setting(each, runs) for each in operands)
+    return all(operand not in known and is_fixed_setting(operand, runs) for operand in operands)
 
 
 def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
@@ -146,7 +166,7 @@ def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
 
 
 def what_it_is(name: str, runs: Sequence[RunRecord], is_last_value: Callable[[str], bool]) -> str:
-    """Return what the name of a value leaves open, such as `peak = max(ill)`, or an empty string."""
+    """Return a note that explains a name, such as `peak = max(ill)`, or an empty string."""
     definition = meanings_of(runs).defined.get(name)
     metric = name if definition is None else definition.formula
     is_last = is_last_value(metric)

@@ -1,9 +1,10 @@
 """Give the axes and legends of a figure the study's words (`findings/words.py`).
 
-A picture for a paper has no heading, so its axis must say all by itself. For example, `{y: wait, estimator:
-sd, relative_to: {tills: 1}}` has the axis "SD of Waiting time, relative to the control". A figure's own
-`titles` replace such a name as a whole: their keys `x`, `y` and `color` follow the fields of the same names.
-The exception is an `ecdf`, in which `x` and `y` are the horizontal and the vertical axis.
+A picture for a paper has no heading, so its axis title must be self-contained. For example, `{y:
+wait, estimator: sd, relative_to: {tills: 1}}` has the axis "SD of Waiting time, relative to the
+control". A figure's own `titles` replace such a name as a whole: their keys `x`, `y` and `color`
+follow the fields of the same names. The exception is an `ecdf`, in which `x` and `y` are the
+horizontal and the vertical axis.
 """
 
 from __future__ import annotations
@@ -67,7 +68,7 @@ def with_heading(factor: Factor, level: Any, between: str = " = ") -> str:
 
 
 def values_axis(subject: Subject, values: Values, *, is_log: bool) -> Axis:
-    """Return the axis on which some values of a figure's entries stand."""
+    """Return the axis for the given values of a figure's entries."""
     words = subject.source.words
     meanings = subject.source.meanings
     names = [entry.name for entry in subject.measured]
@@ -98,10 +99,10 @@ def values_axis(subject: Subject, values: Values, *, is_log: bool) -> Axis:
 
 
 def _unit_of(name: str, words: Words) -> str:
-    """Return the end of a result's words that is its unit, such as " (min)", or an empty string."""
+    """Return the unit suffix of a result's title, such as " (min)", or an empty string."""
     unit = words.meanings.of(name).unit
-    found = UNIT.search(words.meanings.titles.get(name, ""))
-    return found[0] if found else f" ({unit})" if unit else ""
+    match = UNIT.search(words.meanings.titles.get(name, ""))
+    return match[0] if match else f" ({unit})" if unit else ""
 
 
 def with_asked_ends(subject: Subject, values: Values, ends: Values) -> Values:
@@ -174,7 +175,7 @@ def _with_title(axis: Axis, title: str | None, name: str | None, words: Words) -
 
 
 def _titled_entries(entries: Sequence[Entry], words: Words, axis: Axis) -> tuple[Entry, ...]:
-    """Return the entries with their words in the legend. A unit that stands on the axis is left out."""
+    """Return the entries with their legend titles. A unit that the axis shows is left out."""
     on_axis = UNIT.search(axis.name)
     titles = []
     for entry in entries:
@@ -185,7 +186,7 @@ def _titled_entries(entries: Sequence[Entry], words: Words, axis: Axis) -> tuple
             title = given.get(f"{group}={entry.words}", given.get(entry.words, entry.words))
         elif title is None:
             title = in_words(entry.words) if entry.is_theory else words.result(entry.name)
-        has_unit = title != in_words(entry.name)  # the end of `a / (b + 1)` is none
+        has_unit = title != in_words(entry.name)  # the end of `a / (b + 1)` is not a unit
         titles.append(title.removesuffix(on_axis[0]) if on_axis and has_unit else title)
     counts = Counter(titles)
     return tuple(
