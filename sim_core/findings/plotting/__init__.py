@@ -1,8 +1,9 @@
 """Draw the tables of a figure with Matplotlib, for a paper. This package places rows, and computes no number.
 
 The tables come from `findings/figures`, and `charts/of_table.py` draws the same tables with Altair. The
-result is an ordinary `matplotlib.figure.Figure` that pyplot does not know, so that a short function of the
-user's can finish it. The picture has no heading and no notes, which belong in its caption.
+result is an ordinary `matplotlib.figure.Figure` that is not registered with pyplot, so that a
+user's short function can finish it. The picture has no heading and no notes, which belong in its
+caption.
 
 `assembly.figure_of` takes these steps:
 

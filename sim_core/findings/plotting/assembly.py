@@ -65,18 +65,18 @@ def figure_of(
         FigureCanvasAgg(figure)
         n_rows, n_columns = panels.shape_of(slots)
         grid = figure.add_gridspec(n_rows, n_columns)
-        every = [figure.add_subplot(grid[slot.row, slot.column]) for slot in slots]
+        all_axes = [figure.add_subplot(grid[slot.row, slot.column]) for slot in slots]
         width, height = figure.get_size_inches()
         n_margins = n_columns if len(tables) == len(slots) else 1
         size = (width - MARGIN * n_margins) / n_columns, (height - MARGIN) / n_rows
-        above = _fill(figure, every, slots, tables, size, is_own=True)
+        above = _fill(figure, all_axes, slots, tables, size, is_own=True)
         if not has_size:
             figure.set_figheight(height + above)
     return for_notebooks(figure)
 
 
 def for_notebooks(figure: Figure) -> Figure:
-    """Let a notebook show a figure. By itself, it knows how only once pyplot has been used."""
+    """Let a notebook display a figure. Otherwise, that works only after pyplot has been used."""
     figure._repr_png_ = partial(_as_png, figure)
     return figure
 
@@ -89,7 +89,7 @@ def _as_png(figure: Figure) -> bytes:
 
 def _fill(
     figure: Figure,
-    every: Sequence[Axes],
+    all_axes: Sequence[Axes],
     slots: Sequence[Slot],
     tables: Sequence[FigureTable],
     size: tuple[float, float],
@@ -98,17 +98,29 @@ def _fill(
 ) -> float:
     """Draw all panels and their keys. Return the inches that legends take above the panels."""
     looks = [Looks(table) for table in tables]
-    blocks = [[k for k, slot in enumerate(slots) if slot.table == n] for n in range(len(tables))]
-    for own_looks, block in zip(looks, blocks, strict=True):
-        _draw_table(figure, [every[k] for k in block], [slots[k] for k in block], own_looks, size)
-    keyed = [(own, [every[k] for k in b]) for own, b in zip(looks, blocks, strict=True)]
-    keyed = [(own, axes) for own, axes in keyed if own.table.kind != "map"]
-    is_shared = all(_is_same_key(own, keyed[0][0]) for own, _ in keyed)
+    blocks = [
+        [index for index, slot in enumerate(slots) if slot.table == table_index]
+        for table_index in range(len(tables))
+    ]
+    for table_looks, block in zip(looks, blocks, strict=True):
+        _draw_table(
+            figure,
+            [all_axes[index] for index in block],
+            [slots[index] for index in block],
+            table_looks,
+            size,
+        )
+    keyed = [
+        (table_looks, [all_axes[index] for index in block])
+        for table_looks, block in zip(looks, blocks, strict=True)
+    ]
+    keyed = [(table_looks, axes) for table_looks, axes in keyed if table_looks.table.kind != "map"]
+    is_shared = all(_is_same_key(table_looks, keyed[0][0]) for table_looks, _ in keyed)
     if keyed and is_shared:
-        keyed = [(keyed[0][0], [each for _, axes in keyed for each in axes])]
+        keyed = [(keyed[0][0], [panel_axes for _, axes in keyed for panel_axes in axes])]
     heights = [
-        add_legend(figure, axes, own, inches=size[0], is_shared=is_shared and is_own)
-        for own, axes in keyed
+        add_legend(figure, axes, table_looks, inches=size[0], is_shared=is_shared and is_own)
+        for table_looks, axes in keyed
     ]
     return max(heights, default=0)
 
@@ -122,7 +134,7 @@ def _is_same_key(looks: Looks, other: Looks) -> bool:
 
 def _draw_table(
     figure: Figure,
-    every: Sequence[Axes],
+    all_axes: Sequence[Axes],
     slots: Sequence[Slot],
     looks: Looks,
     size: tuple[float, float],
@@ -131,11 +143,11 @@ def _draw_table(
     shades = shades_of(table, looks) if table.kind in MAPS else None
     if table.kind == "map" or looks.shades is not None:
         size = size[0] - MARGIN / len({slot.column for slot in slots}), size[1]
-    for axes, slot in zip(every, slots, strict=True):
-        if axes is not every[0] and not axes.get_shared_x_axes().joined(axes, every[0]):
-            axes.sharex(every[0])
-        if axes is not every[0] and not axes.get_shared_y_axes().joined(axes, every[0]):
-            axes.sharey(every[0])
+    for axes, slot in zip(all_axes, slots, strict=True):
+        if axes is not all_axes[0] and not axes.get_shared_x_axes().joined(axes, all_axes[0]):
+            axes.sharex(all_axes[0])
+        if axes is not all_axes[0] and not axes.get_shared_y_axes().joined(axes, all_axes[0]):
+            axes.sharey(all_axes[0])
         before = set(axes.get_children())
         rows = panels.rows_in(slot, table, table.rows)
         if shades is not None:
@@ -152,24 +164,26 @@ def _draw_table(
         new = [artist for artist in axes.get_children() if artist not in before]
         note_description(axes, table, new)
     if shades is None:
-        _set_limits(every[0], table)
-        scales.fit_logarithmic_ticks(every[0].yaxis, size[1])
+        _set_limits(all_axes[0], table)
+        scales.fit_logarithmic_ticks(all_axes[0].yaxis, size[1])
     if table.arrangement.x is None:
-        scales.fit_logarithmic_ticks(every[0].xaxis, size[0])
-    scales.keep_numbers_apart(every[0].xaxis, size[0])
+        scales.fit_logarithmic_ticks(all_axes[0].xaxis, size[0])
+    scales.keep_numbers_apart(all_axes[0].xaxis, size[0])
     height = size[1] * len({slot.row for slot in slots})
     if table.kind == "map" and shades is not None:
-        _add_colour_bar(figure, every, shades, table.y_axis, height)
+        _add_colour_bar(figure, all_axes, shades, table.y_axis, height)
     elif looks.shades is not None and table.arrangement.color is not None:
-        _add_colour_bar(figure, every, looks.shades, factor_axis(table.arrangement.color), height)
+        _add_colour_bar(
+            figure, all_axes, looks.shades, factor_axis(table.arrangement.color), height
+        )
 
 
 def _panel(axes: Axes, looks: Looks, inches: float) -> Panel:
     """Set the scales of a panel."""
     table = looks.table
-    found = table.arrangement
+    arrangement = table.arrangement
     scales.set_scale(axes, "y", table.y_axis)
-    if found.x is None:
+    if arrangement.x is None:
         assert table.x_axis is not None
         scales.set_scale(axes, "x", table.x_axis)
         rows = table.rows if table.run_rows is None else table.run_rows
@@ -177,7 +191,7 @@ def _panel(axes: Axes, looks: Looks, inches: float) -> Panel:
         if is_whole and table.x_axis.scale == "linear":
             scales.use_whole_ticks(axes.xaxis)
         return Panel(axes, table, looks, np.empty(0), has_names=False)
-    factor = found.layout.factors[found.x]
+    factor = arrangement.layout.factors[arrangement.x]
     if table.x_axis is None or table.kind in ("columns", "bars", "boxes"):
         return Panel(axes, table, looks, scales.place_names(axes, "x", factor, inches), True)
     places = scales.place_numbers(axes, "x", factor, table.x_axis, inches)
@@ -225,10 +239,10 @@ def _keep_fonts(axes: Axes) -> None:
 
 
 def _add_colour_bar(
-    figure: Figure, every: Sequence[Axes], shades: ScalarMappable, axis: Axis, inches: float
+    figure: Figure, all_axes: Sequence[Axes], shades: ScalarMappable, axis: Axis, inches: float
 ) -> None:
     options: dict[str, Any] = {"pad": 0.03, "aspect": 11 * max(1.5, inches)}
-    bar = figure.colorbar(shades, ax=list(every), **options)
+    bar = figure.colorbar(shades, ax=list(all_axes), **options)
     bar.set_label(lettered(axis.full_name, characters_in(inches - 0.3, "axes.labelsize")))
     bar.outline.set_linewidth(mpl.rcParams["axes.linewidth"])
     scales.set_ticks(bar.ax.yaxis, axis)

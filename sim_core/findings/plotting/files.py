@@ -1,4 +1,4 @@
-"""Turn a Matplotlib figure into the content of files, which are the same each time."""
+"""Turn a Matplotlib figure into the content of files, which is the same on every call."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ LACKING_GLYPH = re.compile(r"Glyph (\d+) .*missing from")
 def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) -> dict[str, bytes]:
     """Return a figure's files by their suffix. Call this in the figure's `paper_style`.
 
-    `title` goes into the metadata. A figure without a layout of its own is cut to its content, or the
-    titles of its axes could fall off a small page.
+    `title` goes into the metadata. A figure without a constrained layout is cropped to its content,
+    because its axis titles could otherwise fall outside a small page.
     """
     has_layout = isinstance(figure.get_layout_engine(), ConstrainedLayoutEngine)
     options: dict[str, Any] = {} if has_layout else {"bbox_inches": "tight", "pad_inches": 0.03}
@@ -50,9 +50,9 @@ def noting_warnings(notes: list[str]) -> Iterator[None]:
         yield
     lacking: dict[str, None] = {}
     for message in dict.fromkeys(str(warning.message) for warning in caught):
-        found = LACKING_GLYPH.match(message)
-        if found:
-            lacking[chr(int(found[1]))] = None
+        match = LACKING_GLYPH.match(message)
+        if match:
+            lacking[chr(int(match[1]))] = None
         elif "is non-interactive, and thus cannot be shown" not in message:  # `plt.show()`
             notes.append(" ".join(message.split()))
     if lacking:

@@ -1,8 +1,9 @@
 """Add the legend of a figure where it hides no mark.
 
 A legend inside a panel saves room, so each panel is tried first. Matplotlib's `best` place may still lie on
-the data, so the legend is kept there only if it touches nothing. Otherwise it stands above the panels.
-A single panel owns its legend in either place, so that a user's `axes.legend()` replaces it.
+the data, so the legend is kept there only if it touches no mark. Otherwise it is placed above the
+panels. A single panel owns its legend in either place, so that a user's `axes.legend()` replaces
+it.
 """
 
 from __future__ import annotations
@@ -78,7 +79,7 @@ def add_legend(
 
 
 def _n_columns(entries: Sequence[Look], room: int) -> int:
-    """Return the columns of the lowest legend that is at most so many characters wide."""
+    """Return the number of columns of the shortest legend that fits into `room` characters."""
     lengths = [len(as_plain(look.label)) for look in entries]
     for n_rows in range(1, len(entries)):
         n_columns = math.ceil(len(entries) / n_rows)

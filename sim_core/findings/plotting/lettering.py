@@ -21,7 +21,7 @@ def characters_in(inches: float, setting: str = "font.size") -> int:
 def lettered(
     title: str, most_characters: int | None = None, fewest: int = FEWEST_CHARACTERS
 ) -> str:
-    """Return a title for Matplotlib, in lines of at most so many characters."""
+    """Return a title for Matplotlib, wrapped to `most_characters` per line."""
     if most_characters is not None:
         title = wrapped(title, max(fewest, most_characters))
     return for_matplotlib(title, uses_latex=mpl.rcParams["text.usetex"])

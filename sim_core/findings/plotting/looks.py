@@ -1,9 +1,10 @@
 """Give each curve of a table its colour, dashes and marker, and list the entries of the legend.
 
-Curves must differ in a grey print too. So whatever colours a curve also gives it a marker, and dashes if
-its values have no order. Numbers get shades from dark to light. If a figure has both a colour and several
-entries of `y`, the colour keeps the markers, and the entries take the dashes. Where some marks have no
-line, the entries take the markers, or the hatches of bars.
+Curves must also differ in a greyscale print. So the factor or entry that sets a curve's colour also
+sets its marker, and its dashes if the values have no order. Numbers get shades from dark to light.
+If a figure has both a colour and several entries of `y`, the colour sets the markers, and the
+entries set the dashes. If some marks have no line, the entries set the markers, or the hatches of
+bars.
 """
 
 from __future__ import annotations
@@ -62,10 +63,10 @@ class Looks:
     def has_lines(self) -> bool:
         """Whether lines join the marks."""
         table = self.table
-        found = table.arrangement
-        if table.kind == "curves" and found.x is not None:
+        arrangement = table.arrangement
+        if table.kind == "curves" and arrangement.x is not None:
             is_only_runs = table.run_rows is not None and not len(table.rows)
-            return found.layout.factors[found.x].is_number and not is_only_runs
+            return arrangement.layout.factors[arrangement.x].is_number and not is_only_runs
         return table.kind in ("courses", "ecdf") or ("place" in table.rows and len(table.rows) > 0)
 
     @cached_property
@@ -89,12 +90,16 @@ class Looks:
         table = self.table
         if table.kind != "curves" or not self.has_lines:
             return set()
-        found = table.arrangement
+        arrangement = table.arrangement
         rows = table.rows
-        of_panels = found.layout.codes[rows["cell"]][:, list(found.panels)].T
+        of_panels = arrangement.layout.codes[rows["cell"]][:, list(arrangement.panels)].T
         curves = rows.groupby([self.colour_of(rows), rows["entry"].to_numpy(), *of_panels])
-        lone = (own for _, own in curves if without_neighbour(own["value"].to_numpy()).any())
-        return {int(own["entry"].iloc[0]) for own in lone}
+        lone = (
+            curve_rows
+            for _, curve_rows in curves
+            if without_neighbour(curve_rows["value"].to_numpy()).any()
+        )
+        return {int(curve_rows["entry"].iloc[0]) for curve_rows in lone}
 
     @property
     def _entries_need_markers(self) -> bool:
@@ -140,25 +145,31 @@ class Looks:
     def _dashes_of_colours(self) -> list[Any]:
         """The dashes of each colour, or of each entry if there is no colour.
 
-        On a noisy time course, dashes look like gaps. It has them only if its colour is not enough in grey.
+        On a noisy time course, dashes look like gaps. So a time course is dashed only if its colour
+        is ambiguous in greyscale.
         """
         colours = self._colours_of_entries if self._color is None else self._colours
         n_usual = 1 if self.table.kind == "courses" else len(DASHES)
-        if self._color is None and (n_usual > 1 or any(e.is_theory for e in self.table.entries)):
+        if self._color is None and (
+            n_usual > 1 or any(entry.is_theory for entry in self.table.entries)
+        ):
             return list(map(_dashes, range(len(colours))))
         return list(map(_dashes, _apart_in_grey(colours, n_usual)))
 
     @cached_property
     def _colours_of_entries(self) -> list[Any]:
         entries = self.table.entries
-        own = iter(_distinct(sum(not (e.is_theory or e.is_rest) for e in entries)))
+        colours = iter(_distinct(sum(not (entry.is_theory or entry.is_rest) for entry in entries)))
         greys = iter(REST)
-        return [NEUTRAL if e.is_theory else next(greys if e.is_rest else own) for e in entries]
+        return [
+            NEUTRAL if entry.is_theory else next(greys if entry.is_rest else colours)
+            for entry in entries
+        ]
 
     def of(self, colour: int, entry: int) -> Look:
         """Return the look of a curve, given the indices of its colour and its entry."""
         factor = self._color
-        own = self.table.entries[entry]
+        table_entry = self.table.entries[entry]
         if factor is None:
             hatch = self._hatches[entry]
             look = Look(
@@ -167,7 +178,7 @@ class Looks:
                 _marker(entry),
                 hatch,
             )
-            return self._of_theory(look, entry)._replace(label=own.label)
+            return self._of_theory(look, entry)._replace(label=table_entry.label)
         if colour == ALL_COLOURS:
             return self._of_theory(self._of_entry(entry), entry)
         look = self._of_colour(colour)
@@ -175,10 +186,14 @@ class Looks:
             return look
         of_entry = self._of_entry(entry)
         marker = of_entry.marker if self._entries_need_markers else look.marker
-        both = Look(
-            look.color, of_entry.dashes, marker, of_entry.hatch, f"{look.label}, {own.label}"
+        combined = Look(
+            look.color,
+            of_entry.dashes,
+            marker,
+            of_entry.hatch,
+            f"{look.label}, {table_entry.label}",
         )
-        return self._of_theory(both, entry)
+        return self._of_theory(combined, entry)
 
     def _of_theory(self, look: Look, entry: int) -> Look:
         return look._replace(marker=None) if self._is_only_a_line(entry) else look
@@ -210,10 +225,10 @@ class Looks:
 
     @cached_property
     def legend(self) -> tuple[str, list[Look]]:
-        """The title and the entries of the legend, which lists only what is drawn."""
+        """The title and the entries of the legend, which lists only the drawn curves."""
         table = self.table
         rows = pd.concat(
-            [own for own in (table.rows, table.run_rows) if own is not None and len(own)]
+            [frame for frame in (table.rows, table.run_rows) if frame is not None and len(frame)]
         )
         rows = rows[rows["value"] > 0 if "top" in rows else rows["value"].notna()]
         rows = rows.dropna(subset="x") if table.kind == "pairs" else rows
@@ -264,16 +279,19 @@ def _apart_in_grey(colours: Sequence[Any], n_usual: int, opacity: float = 1) -> 
     [0, 0, 1, 0]
     """
     shades = opacity * np.array(list(map(lightness_of, colours)))
-    found: list[int] = []
+    styles: list[int] = []
     for place, shade in enumerate(shades):
-        taken = {found[k] for k in np.flatnonzero(abs(shades[:place] - shade) < ALIKE_IN_GREY)}
+        taken = {
+            styles[earlier]
+            for earlier in np.flatnonzero(abs(shades[:place] - shade) < ALIKE_IN_GREY)
+        }
         choices = (place % n_usual, *range(len(taken) + 1))
-        found.append(next(style for style in choices if style not in taken))
-    return found
+        styles.append(next(style for style in choices if style not in taken))
+    return styles
 
 
 def _dashes(place: int) -> Any:
-    """Return a line style. Those after the usual ones are a dash with ever more dots."""
+    """Return a line style. Those after the usual ones are a dash with more and more dots."""
     if place < len(DASHES):
         return DASHES[place]
     return 0, (5, 1.2, *(1, 1.2) * (place - len(DASHES) + 2))

@@ -1,8 +1,8 @@
 """Draw one panel of a heat map: of numbers, or of the most frequent value of a category.
 
 Numbers stand at their true values, so that a user's function can add a boundary from theory in the units of
-the factors. The axis is linear or logarithmic, whichever makes the cells more alike. If they would differ
-much on both, they stand at 0, 1, 2 and so on.
+the factors. The axis is linear or logarithmic, whichever makes the cells more alike. If the cell
+sizes would differ much on both scales, the values are placed at 0, 1, 2 and so on.
 """
 
 from __future__ import annotations
@@ -50,29 +50,39 @@ def draw_map(
     shades: ScalarMappable,
     size: tuple[float, float],
 ) -> None:
-    """Draw some rows of a table on axes that have about this size in inches."""
+    """Draw rows of a table as one panel of a heat map.
+
+    Args:
+        axes: The axes to draw on.
+        looks: The looks of the table.
+        rows: The rows of this panel.
+        shades: The colour scale, from `shades_of`.
+        size: The approximate width and height of the panel in inches.
+    """
     table = looks.table
-    found = table.arrangement
-    assert found.x is not None
-    assert found.color is not None
-    longest = max(len(as_plain(found.color.label(level))) for level in found.color.levels)
+    arrangement = table.arrangement
+    assert arrangement.x is not None
+    assert arrangement.color is not None
+    longest = max(
+        len(as_plain(arrangement.color.label(level))) for level in arrangement.color.levels
+    )
     beside = max(0, longest - USUAL_LABEL) / characters_in(1, "ytick.labelsize")
     width = max(size[0] - beside, size[0] / 3)
-    x, x_edges = _cells(axes, "x", found.layout.factors[found.x], width)
-    y, y_edges = _cells(axes, "y", found.color, size[1])
-    across = found.layout.codes[rows["cell"], found.x]
-    down = found.color_codes[rows["cell"]]
+    x, x_edges = _cells(axes, "x", arrangement.layout.factors[arrangement.x], width)
+    y, y_edges = _cells(axes, "y", arrangement.color, size[1])
+    across = arrangement.layout.codes[rows["cell"], arrangement.x]
+    down = arrangement.color_codes[rows["cell"]]
     values = np.full((len(y), len(x)), np.nan)
     numbers = rows["value"] if table.kind == "map" else rows["entry"]
     values[down, across] = numbers.where(rows["value"].notna())
     for entry in range(len(table.entries) if table.kind == "phases" else 0):
         look = looks.of(0, entry)
-        is_own = values == entry
-        if look.hatch and is_own.any():  # a mesh cannot be hatched
+        is_of_entry = values == entry
+        if look.hatch and is_of_entry.any():  # a mesh cannot be hatched
             style = fill_of(look) | {"cmap": shades.cmap, "norm": shades.norm}
             del style["facecolor"]
-            axes.pcolor(x_edges, y_edges, np.where(is_own, values, np.nan), **style)
-            values = np.where(is_own, np.nan, values)
+            axes.pcolor(x_edges, y_edges, np.where(is_of_entry, values, np.nan), **style)
+            values = np.where(is_of_entry, np.nan, values)
     # Without edges in their own colour, viewers of PDF show white lines between the cells.
     edges = {"edgecolors": "face", "linewidth": 0.2, "rasterized": values.size > MOST_AS_VECTORS}
     axes.pcolormesh(x_edges, y_edges, values, cmap=shades.cmap, norm=shades.norm, **edges)
@@ -81,7 +91,7 @@ def draw_map(
             axes, x_edges, y_edges, np.where(np.isnan(values), np.nan, values > table.threshold)
         )
     axes.set(xlim=x_edges[[0, -1]], ylim=y_edges[[0, -1]])
-    if not found.color.is_number:  # names are read from the top
+    if not arrangement.color.is_number:  # names are read from the top
         axes.set_ylim(y_edges[-1], y_edges[0])
     axes.grid(visible=False)
     axes.spines[:].set_visible(True)
@@ -93,10 +103,10 @@ def draw_map(
 
 def _draw_border(axes: Axes, x: Values, y: Values, is_above: Values) -> None:
     """Draw the edges between cells above and below a threshold. A contour would claim values between them."""
-    upright = np.argwhere(np.abs(np.diff(is_above, axis=1)) == 1)
-    level = np.argwhere(np.abs(np.diff(is_above, axis=0)) == 1)
-    edges = [[(x[k + 1], y[j]), (x[k + 1], y[j + 1])] for j, k in upright]
-    edges += [[(x[k], y[j + 1]), (x[k + 1], y[j + 1])] for j, k in level]
+    vertical = np.argwhere(np.abs(np.diff(is_above, axis=1)) == 1)
+    horizontal = np.argwhere(np.abs(np.diff(is_above, axis=0)) == 1)
+    edges = [[(x[column + 1], y[row]), (x[column + 1], y[row + 1])] for row, column in vertical]
+    edges += [[(x[column], y[row + 1]), (x[column + 1], y[row + 1])] for row, column in horizontal]
     axes.add_collection(LineCollection(edges, label="_threshold", capstyle="projecting", **BORDER))
 
 

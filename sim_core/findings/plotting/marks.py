@@ -32,7 +32,7 @@ MOST_AS_VECTORS = 5_000
 """More dots become a bitmap inside a PDF, which would otherwise be slow to open."""
 THIN = 0.7
 GOLDEN = 0.618034
-"""Multiples of this number, without their whole part, spread evenly. They set runs apart without a seed."""
+"""The fractional parts of its multiples spread evenly, which jitters runs without a seed."""
 
 
 class Ends(NamedTuple):
@@ -57,10 +57,12 @@ class Panel:
     def draw(self, rows: pd.DataFrame, runs: pd.DataFrame | None) -> None:
         """Draw the rows of estimates over those of single runs."""
         if runs is not None:
-            for (colour, entry), own in self._curves(runs):
-                self._single_runs(own, colour, entry)
-        for (colour, entry), own in self._curves(rows):
-            DRAW[self.table.kind](self, own, Curve(self.looks.of(colour, entry), colour, entry))
+            for (colour, entry), curve_rows in self._curves(runs):
+                self._single_runs(curve_rows, colour, entry)
+        for (colour, entry), curve_rows in self._curves(rows):
+            DRAW[self.table.kind](
+                self, curve_rows, Curve(self.looks.of(colour, entry), colour, entry)
+            )
         if "missing" in rows and self.table.kind != "pairs":
             is_lost = (rows["missing"] > 0) | rows["value"].isna()
             x = np.unique(self.places[self._codes(rows[is_lost])])
@@ -72,15 +74,17 @@ class Panel:
         return rows.groupby([self.looks.colour_of(rows), rows["entry"].to_numpy()])
 
     def _codes(self, rows: pd.DataFrame) -> Any:
-        found = self.table.arrangement
-        return found.layout.codes[rows["cell"], found.x]
+        arrangement = self.table.arrangement
+        return arrangement.layout.codes[rows["cell"], arrangement.x]
 
     @cached_property
     def _slots(self) -> dict[tuple[int, int], int]:
-        """The rank of each curve among those that stand side by side. All panels agree in it."""
+        """The rank of each curve among those side by side. It is the same in all panels."""
         table = self.table
-        parts = (own for own in (table.rows, table.run_rows) if own is not None and len(own))
-        keys = {key for own in parts for key in self._curves(own).groups}
+        parts = (
+            frame for frame in (table.rows, table.run_rows) if frame is not None and len(frame)
+        )
+        keys = {key for frame in parts for key in self._curves(frame).groups}
         order = sorted(keys, key=lambda key: (key[0] == ALL_COLOURS, key))
         return {key: rank for rank, key in enumerate(order)}
 
@@ -88,10 +92,12 @@ class Panel:
     def _are_apart(self) -> bool:
         """Whether each value of `x` has marks of one curve only, as when the colour repeats `x`."""
         table = self.table
-        found = table.arrangement
-        if found.x is None or len(table.entries) > 1:
+        arrangement = table.arrangement
+        if arrangement.x is None or len(table.entries) > 1:
             return False
-        pairs = np.unique(np.c_[found.layout.codes[:, found.x], found.color_codes], axis=0)
+        pairs = np.unique(
+            np.c_[arrangement.layout.codes[:, arrangement.x], arrangement.color_codes], axis=0
+        )
         return len(pairs) == len(self.places)
 
     def width(self, whole: float) -> float:
@@ -138,10 +144,12 @@ class Panel:
         opacity = float(np.clip(2.2 / np.sqrt(lines.ngroups), 0.15, 0.9))
         style = {"color": look.color, "linestyle": look.dashes, "linewidth": THIN}
         style |= {"alpha": opacity / 2 if self._has_estimates else opacity, **_steps(self.table)}
-        for _, own in lines:
-            lone = without_neighbour(own["value"].to_numpy())
+        for _, run_rows in lines:
+            lone = without_neighbour(run_rows["value"].to_numpy())
             markers = {"marker": ".", "markevery": lone.tolist()} if lone.any() else {}
-            self.axes.plot(own["place"], own["value"], label=_label(label), **style, **markers)
+            self.axes.plot(
+                run_rows["place"], run_rows["value"], label=_label(label), **style, **markers
+            )
             label = "_run"
 
 
@@ -203,7 +211,7 @@ def _curves(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
     x = panel.x(rows, curve)
     if "single_runs" in rows:
         sizes = rows["single_runs"].map(len).to_numpy()
-        runs = np.concatenate([np.array(own, dtype=float) for own in rows["single_runs"]])
+        runs = np.concatenate([np.array(values, dtype=float) for values in rows["single_runs"]])
         beside = 0.15 if panel.has_names else 0
         opacity = 0.8 if table.shows_groups else 0.3
         dots = look._replace(label="_runs")
@@ -236,12 +244,16 @@ def _scatter(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
 
 def trend_lines(panel: Panel, rows: pd.DataFrame) -> None:
     """Draw the line through the dots of a sample, one for each entry."""
-    found = panel.table.arrangement
-    assert found.x is not None
-    places = dict(zip(found.layout.factors[found.x].levels, panel.places, strict=True))
+    arrangement = panel.table.arrangement
+    assert arrangement.x is not None
+    places = dict(zip(arrangement.layout.factors[arrangement.x].levels, panel.places, strict=True))
     for entry in rows["entry"].unique().tolist():
-        own = rows[rows["entry"] == entry]
-        line = own.assign(x=own["trend_x"].map(places)).drop_duplicates("x").sort_values("x")
+        entry_rows = rows[rows["entry"] == entry]
+        line = (
+            entry_rows.assign(x=entry_rows["trend_x"].map(places))
+            .drop_duplicates("x")
+            .sort_values("x")
+        )
         dashes = panel.looks.of(ALL_COLOURS, entry).dashes
         style = {"color": NEUTRAL, "linestyle": dashes if len(panel.table.entries) > 1 else "-"}
         panel.axes.plot(line["x"], line["trend"], label="_trend", zorder=3, **style)
@@ -253,11 +265,13 @@ def _pairs(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
     colour = curve.look.color
     if table.shows_intervals:
         _error_bars(panel.axes, rows["x"].to_numpy(), *panel.ends(rows), colour)
-        own = rows.dropna(subset=["x_low", "x_high"])
-        low, high = panel.ends(own, "x_low", "x_high")
-        if len(own):
+        with_x_ends = rows.dropna(subset=["x_low", "x_high"])
+        low, high = panel.ends(with_x_ends, "x_low", "x_high")
+        if len(with_x_ends):
             style = {"ecolor": colour, "elinewidth": THIN, "capsize": 1.5, "capthick": THIN}
-            panel.axes.errorbar(low, own["value"], xerr=[0 * low, high - low], fmt="none", **style)
+            panel.axes.errorbar(
+                low, with_x_ends["value"], xerr=[0 * low, high - low], fmt="none", **style
+            )
     if "place" in rows:
         rows = rows.sort_values("place")
         _line(panel, rows["x"], rows["value"], curve.look)

@@ -17,9 +17,9 @@ from quorumlab.sim_core.findings.plotting.style import COLUMN, PAGE_WIDTH
 
 MAPS = ("map", "phases")
 MARGIN = 0.55
-"""About the inches that the ticks and the title of an axis take."""
+"""The approximate space for the ticks and the title of an axis, in inches."""
 GAP = 0.2
-"""About the inches between two panels."""
+"""The approximate space between two panels, in inches."""
 
 
 class Slot(NamedTuple):
@@ -36,19 +36,25 @@ def slots_of(tables: Sequence[FigureTable]) -> list[Slot]:
     """Return the panels in the order of reading. With facets, each outcome has rows of its own."""
     if not any(table.arrangement.panels for table in tables):
         n_columns = _n_columns(len(tables), most=3)
-        return [Slot(k, (), *divmod(k, n_columns)) for k in range(len(tables))]
+        return [Slot(index, (), *divmod(index, n_columns)) for index in range(len(tables))]
     slots: list[Slot] = []
     for place, table in enumerate(tables):
-        found = table.arrangement
-        sizes = [len(found.layout.factors[axis].levels) for axis in found.panels]
+        arrangement = table.arrangement
+        sizes = [len(arrangement.layout.factors[axis].levels) for axis in arrangement.panels]
         top = 1 + max((slot.row for slot in slots), default=-1)
         if len(sizes) == 2:
-            cells = ((k, j) for j in range(sizes[1]) for k in range(sizes[0]))
-            slots += [Slot(place, (k, j), top + j, k) for k, j in cells]
+            cells = (
+                (level, row_level) for row_level in range(sizes[1]) for level in range(sizes[0])
+            )
+            slots += [
+                Slot(place, (level, row_level), top + row_level, level)
+                for level, row_level in cells
+            ]
         else:
             n_columns = sizes[0] if len(tables) > 1 and sizes[0] <= 4 else _n_columns(sizes[0], 4)
             slots += [
-                Slot(place, (k,), top + k // n_columns, k % n_columns) for k in range(sizes[0])
+                Slot(place, (level,), top + level // n_columns, level % n_columns)
+                for level in range(sizes[0])
             ]
     return slots
 
@@ -78,16 +84,24 @@ def size_of(slots: Sequence[Slot]) -> tuple[float, float]:
 
 def rows_in(slot: Slot, table: FigureTable, rows: pd.DataFrame) -> pd.DataFrame:
     """Return the rows that belong to a panel."""
-    found = table.arrangement
-    codes = found.layout.codes[rows["cell"].to_numpy(np.intp)][:, list(found.panels)]
+    arrangement = table.arrangement
+    codes = arrangement.layout.codes[rows["cell"].to_numpy(np.intp)][:, list(arrangement.panels)]
     return rows.iloc[np.flatnonzero((codes == slot.levels).all(axis=1))]
 
 
 def label(
     axes: Axes, slot: Slot, table: FigureTable, others: Sequence[Slot], size: tuple[float, float]
 ) -> None:
-    """Give a panel its heading. Of the `others`, which share its axes, only the outer ones get titles."""
-    found = table.arrangement
+    """Give a panel its heading, and axis titles if it is an outer panel.
+
+    Args:
+        axes: The axes of the panel.
+        slot: The position of the panel.
+        table: The table that the panel shows.
+        others: The panels that share their axes with this one.
+        size: The approximate width and height of the panel in inches.
+    """
+    arrangement = table.arrangement
     grid = axes.get_gridspec()
     is_slanted = axes.xaxis.majorTicks[0].label1.get_rotation() != 0
     size = size[0], size[1] - (MARGIN if is_slanted else 0)
@@ -96,11 +110,11 @@ def label(
         characters_in(inches + (0.3 if count == 1 else 0), "axes.labelsize")
         for inches, count in zip(size, counts, strict=True)
     )
-    is_lowest = not any(o.column == slot.column and o.row > slot.row for o in others)
-    is_leftmost = not any(o.row == slot.row and o.column < slot.column for o in others)
+    is_lowest = not any(other.column == slot.column and other.row > slot.row for other in others)
+    is_leftmost = not any(other.row == slot.row and other.column < slot.column for other in others)
     if is_lowest:
-        is_factor = found.x is not None
-        across = found.layout.factors[found.x or 0].heading if is_factor else None
+        is_factor = arrangement.x is not None
+        across = arrangement.layout.factors[arrangement.x or 0].heading if is_factor else None
         if across == "point":  # the labels below the axis say it all
             across = ""
         assert across is not None or table.x_axis is not None
@@ -108,17 +122,20 @@ def label(
     else:
         axes.tick_params(labelbottom=False)
     if is_leftmost:
-        is_map = table.kind in MAPS and found.color is not None
-        down = found.color.heading if is_map and found.color else table.y_axis.full_name
+        is_map = table.kind in MAPS and arrangement.color is not None
+        down = arrangement.color.heading if is_map and arrangement.color else table.y_axis.full_name
         axes.set_ylabel(lettered(down, high))
     else:
         axes.tick_params(labelleft=False)
-    factors = [found.layout.factors[axis] for axis in found.panels]
-    headings = [with_heading(f, f.levels[k]) for f, k in zip(factors, slot.levels, strict=True)]
+    factors = [arrangement.layout.factors[axis] for axis in arrangement.panels]
+    headings = [
+        with_heading(factor, factor.levels[level])
+        for factor, level in zip(factors, slot.levels, strict=True)
+    ]
     is_grid = len(headings) == 2
-    if headings and not (is_grid and any(o.row < slot.row for o in others)):
+    if headings and not (is_grid and any(other.row < slot.row for other in others)):
         axes.set_title(lettered(headings[0], characters_in(size[0] - GAP, "axes.titlesize")))
-    if is_grid and not any(o.column > slot.column for o in others):
+    if is_grid and not any(other.column > slot.column for other in others):
         beside = {"xycoords": "axes fraction", "xytext": (4, 0), "textcoords": "offset points"}
         words = lettered(headings[1], characters_in(size[1] - GAP))
         axes.annotate(words, (1, 0.5), rotation=-90, ha="left", va="center", ma="center", **beside)

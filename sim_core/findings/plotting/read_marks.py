@@ -39,7 +39,7 @@ class Described(NamedTuple):
     table: FigureTable
     artists: Sequence[Artist]
     numbers: int
-    """A hash of what these artists showed when they were drawn."""
+    """A hash of the numbers that these artists showed when they were drawn."""
 
 
 def note_description(axes: Axes, table: FigureTable, artists: Sequence[Artist]) -> None:
@@ -50,14 +50,14 @@ def note_description(axes: Axes, table: FigureTable, artists: Sequence[Artist]) 
 
 def tables_in(figure: Figure) -> list[tuple[int, FigureTable]]:
     """Return the tables that a figure shows as they were drawn, each with the number of its first panel."""
-    found: dict[int, tuple[int, FigureTable]] = {}
+    tables: dict[int, tuple[int, FigureTable]] = {}
     changed = set()
     for panel, axes in _panels(figure):
-        for each in _described(axes):
-            found.setdefault(id(each.table), (panel, each.table))
-            if _hash_of(each.artists, axes) != each.numbers:
-                changed.add(id(each.table))
-    return [each for key, each in found.items() if key not in changed]
+        for described in _described(axes):
+            tables.setdefault(id(described.table), (panel, described.table))
+            if _hash_of(described.artists, axes) != described.numbers:
+                changed.add(id(described.table))
+    return [numbered_table for key, numbered_table in tables.items() if key not in changed]
 
 
 def _described(axes: Axes) -> list[Described]:
@@ -66,13 +66,13 @@ def _described(axes: Axes) -> list[Described]:
 
 def _hash_of(artists: Sequence[Artist], axes: Axes) -> int:
     present = set(_with_marks(axes))
-    marks = (mark for each in artists if each in present for mark in _marks_of(each, axes))
+    marks = (mark for artist in artists if artist in present for mark in _marks_of(artist, axes))
     return hash(tuple(_numbers(part).tobytes() for _, *parts in marks for part in parts))
 
 
 def _with_marks(axes: Axes) -> list[Artist]:
-    every = (*axes.lines, *axes.collections, *axes.patches, *axes.images)
-    return [artist for artist in every if artist.get_visible()]
+    artists = (*axes.lines, *axes.collections, *axes.patches, *axes.images)
+    return [artist for artist in artists if artist.get_visible()]
 
 
 def _panels(figure: Figure) -> Iterator[tuple[int, Axes]]:
@@ -89,8 +89,8 @@ def own_marks(figure: Figure) -> pd.DataFrame:
     parts = []
     tables = {id(table) for _, table in tables_in(figure)}
     for panel, axes in _panels(figure):
-        described = (each for each in _described(axes) if id(each.table) in tables)
-        known = {artist for each in described for artist in each.artists}
+        described = (part for part in _described(axes) if id(part.table) in tables)
+        known = {artist for part in described for artist in part.artists}
         labels = {
             part: group.get_label() for group in axes.containers for part in group.get_children()
         }
@@ -169,7 +169,7 @@ def _pixels(image: AxesImage) -> Iterator[Marks]:
 
 
 def _in_data(places: Any, artist: Artist, axes: Axes) -> Any:
-    """Return places without the coordinates that are shares of the panel, as the ends of `axhline` are."""
-    own = artist.get_data_transform() if isinstance(artist, Patch) else artist.get_transform()
-    is_data = own.contains_branch_separately(axes.transData)
+    """Return places with NaN for coordinates in axes fractions, such as the ends of `axhline`."""
+    transform = artist.get_data_transform() if isinstance(artist, Patch) else artist.get_transform()
+    is_data = transform.contains_branch_separately(axes.transData)
     return np.where(is_data, np.reshape(places, (-1, 2)), np.nan)

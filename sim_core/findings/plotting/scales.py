@@ -62,7 +62,15 @@ def norm_of(axis: Axis, values: Values) -> colors.Normalize:
 
 
 def place_numbers(axes: Axes, name: str, factor: Factor, axis: Axis, inches: float) -> Values:
-    """Put a factor's values at their true distances, and return their places."""
+    """Put a factor's values at their true distances, and return their places.
+
+    Args:
+        axes: The axes of the panel.
+        name: `"x"` or `"y"`.
+        factor: The factor, whose values are numbers.
+        axis: The scale and the ticks.
+        inches: The approximate length of the axis.
+    """
     set_scale(axes, name, axis)
     drawn = getattr(axes, f"{name}axis")
     levels = np.array(factor.levels, dtype=float)
@@ -92,6 +100,12 @@ def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
     """Put a factor's values at 0, 1, 2 and so on, and return these places.
 
     Labels that do not fit side by side are wrapped or slanted. Of many numbers, only some get a label.
+
+    Args:
+        axes: The axes of the panel.
+        name: `"x"` or `"y"`.
+        factor: The factor whose values label the axis.
+        inches: The approximate length of the axis.
     """
     drawn = getattr(axes, f"{name}axis")
     places = np.arange(len(factor.levels), dtype=float)
@@ -106,8 +120,8 @@ def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
         stride = math.ceil(len(labels) * (longest + 1 if name == "x" else 3) / max(1, room))
     width = room * stride // len(labels) - 1
     is_slanted = name == "x" and longest > width and not are_numbers
-    most = max(width, longest) if name == "x" and not is_slanted else 24
-    drawn.set_ticks(places[::stride], _in_lines(labels[::stride], most))
+    max_characters = max(width, longest) if name == "x" and not is_slanted else 24
+    drawn.set_ticks(places[::stride], _in_lines(labels[::stride], max_characters))
     if is_slanted:
         _slant(drawn, width)
     getattr(axes, f"set_{name}lim")(-0.5, len(places) - 0.5)
@@ -115,7 +129,7 @@ def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
 
 
 def _slant(drawn: DrawnAxis, width: int) -> None:
-    """Turn the labels below an axis, each of which has room for so many characters."""
+    """Rotate the labels below an axis. Each label has room for `width` characters."""
     is_upright = width < 2
     for label in drawn.get_ticklabels():
         label.set(rotation=90 if is_upright else SLANT, rotation_mode="anchor", ha="right")

@@ -1,8 +1,9 @@
 """Matplotlib's settings for a figure: those that fit a journal's column, and then the project's.
 
 A study's files must not depend on whose computer draws them, so they ignore the user's own `matplotlibrc`
-in the home folder. A figure that a script asks for also follows what that script has changed, such as a
-theme of seaborn. The settings hold only inside a `with` block, so the caller's `rcParams` stay as they are.
+in the home folder. A figure that a script requests also uses the settings that the script has
+changed, such as a seaborn theme. The settings hold only inside a `with` block, so the caller's
+`rcParams` stay as they are.
 """
 
 from __future__ import annotations
@@ -56,7 +57,7 @@ OF_THE_PROCESS = ("backend", "backend_fallback", "interactive")
 
 @contextmanager
 def paper_style(project: Path, *, keeps_changes: bool = False) -> Iterator[bool]:
-    """Use the settings of a project, and yield whether someone has chosen the size of figures.
+    """Use the settings of a project, and yield whether a figure size has been chosen.
 
     With `keeps_changes`, the settings that differ from Matplotlib's defaults are kept.
 
