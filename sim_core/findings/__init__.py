@@ -1,9 +1,9 @@
-"""What a study has found, as one value that every output reads.
+"""The findings of a study, as one value that every output reads.
 
 There are several kinds of study, such as a sweep, a search and a calibration. And there are many
 outputs: the terminal, the report, a notebook, Prefect, MLflow and Python. If each output knew each
 kind, a new kind would need a change in all of them, and their answers would drift apart. So a kind
-of study (a `Method`) fills in one `Findings`, and the outputs read that without asking who made it.
+of study (a `Method`) fills in one `Findings`, and the outputs read it without knowing the method.
 
 The order of events
 -------------------
@@ -12,7 +12,7 @@ The order of events
    the fields itself. `sim_core/methods/conclusion.py` adds the warnings of the runs.
 2. Each output takes the fields for which it has room: `flows/terminal/findings.py`, the modules of
    `tasks/report/`, `tasks/prefect/artifacts.py`, `tasks/write_results.py` and
-   `flows/python/results.py`. An output decides on layout and escaping, but not on what is claimed.
+   `flows/python/results.py`. An output decides on layout and escaping, but not on the claims.
 
 The builders
 ------------
@@ -21,7 +21,7 @@ The builders
   tables that `quorumlab compare` shows.
 - `of_study` has a study's own figures, which `plotting/` draws with Matplotlib. `words` gives figures and
   tables the study's titles, and `title_checks` finds the titles that name nothing.
-- `of_changes`: what an edit has done. `of_inputs`: which inputs matter.
+- `of_changes`: the effects of an edit. `of_inputs`: which inputs matter.
 - `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
   `terms` marks the names in a table, so that the report and the paper can show the study's titles.
 - `figures` computes the tables of figures, and `charts` draws them and the other charts.

@@ -15,7 +15,7 @@ TABLEAU = (
 IN_PRINT = ("#1a7fc1", "#eeab33", "#5a1338", "#3dbb91", "#6b3a96", "#9ccfee", "#d55e00")
 """The colours of figures for a paper. The first six also differ in their lightness, for a grey print."""
 REST = ("#d4d7db", "#8c9196", "#55595e")
-"""The greys of what is none of a category's values, such as the runs without one."""
+"""Greys for the runs that match none of a category's values, such as runs without a value."""
 GOLDEN_ANGLE = 0.381966
 """As a share of the circle. Hues at this distance never repeat."""
 
@@ -25,7 +25,10 @@ def palette(n: int) -> list[str]:
     if n <= len(PALETTE):
         return list(PALETTE[:n])
     hues = (
-        colorsys.hls_to_rgb(k * GOLDEN_ANGLE % 1, (0.3, 0.45, 0.6)[k % 3], 0.8)
-        for k in range(n - len(TABLEAU))
+        colorsys.hls_to_rgb(index * GOLDEN_ANGLE % 1, (0.3, 0.45, 0.6)[index % 3], 0.8)
+        for index in range(n - len(TABLEAU))
     )
-    return [*TABLEAU[:n], *(f"#{bytes(round(255 * c) for c in hue).hex()}" for hue in hues)]
+    return [
+        *TABLEAU[:n],
+        *(f"#{bytes(round(255 * channel) for channel in hue).hex()}" for hue in hues),
+    ]

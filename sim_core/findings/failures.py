@@ -1,4 +1,4 @@
-"""Say which points fail and why, once for each cause."""
+"""Report the failed points, grouped by the cause of failure."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ def failures_of(records: Sequence[RunRecord], *, in_full: bool = False) -> list[
     """Return a sentence for each cause of failure, the most frequent first.
 
     For example: `40 runs failed at 2 points with valves 0: ZeroDivisionError: division by zero (run 24f7e5e0967b)`.
-    With `in_full`, the further lines of that run's error follow, such as the model's line that has failed.
+    With `in_full`, the remaining lines of that run's error follow, such as the failing line of the
+    model.
     """
     by_cause: dict[tuple[str, str], list[RunRecord]] = {}
     for run in records:
@@ -29,9 +30,9 @@ def failures_of(records: Sequence[RunRecord], *, in_full: bool = False) -> list[
         return []
     words = PointWords.of(records)
     groups = sorted(by_cause.values(), key=len, reverse=True)
-    most = MAX_CAUSES_IN_FULL if in_full else MAX_CAUSES
-    sentences = [_sentence(runs, words, in_full=in_full) for runs in groups[:most]]
-    if n_others := sum(map(len, groups[most:])):
+    max_causes = MAX_CAUSES_IN_FULL if in_full else MAX_CAUSES
+    sentences = [_sentence(runs, words, in_full=in_full) for runs in groups[:max_causes]]
+    if n_others := sum(map(len, groups[max_causes:])):
         sentences.append(f"other errors in {counted(n_others, 'run')}")
     return sentences
 
@@ -49,7 +50,7 @@ def _sentence(runs: Sequence[RunRecord], words: PointWords, *, in_full: bool) ->
 
 
 def _where(labels: Sequence[str], words: PointWords) -> str:
-    """Name some points, by the values that they share if there are any."""
+    """Describe the given points, by their shared values if they have any."""
     if len(words.places) == 1:
         return ""
     if len(labels) == 1:

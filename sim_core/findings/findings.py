@@ -1,12 +1,12 @@
-"""The findings of a study. A method makes them, and the writer of each output knows no method.
+"""The findings of a study. A method creates them, and no output depends on a method.
 
 That works because the fields name forms of output, and not kinds of result. There is no field for a
 posterior or for Sobol' indices. A method turns those into sentences (`answer`), cells of text
 (`tables`), charts, files (`documents`) and numbers for MLflow (`metrics`). Its own objects travel in
 `analyses`, for Python. Only `comparison` has a type of its own, since several methods compare points.
 
-Outputs differ in their room, and only the method knows what matters most. So the method can also give
-short forms:
+Outputs differ in their space, and only the method knows which results matter most. So the method
+can also give short forms:
 
     in full     where room is short
     `answer`    `headline`, from `short_answer`
@@ -43,11 +43,11 @@ if TYPE_CHECKING:  # it is slow to import
 
 
 Charts = Callable[[StepsOf], Iterable[Section]]
-"""Makes charts when an output needs them, given where to read the steps of runs."""
+"""Makes charts when an output needs them, given a reader of the runs' steps."""
 
 
 class NextStep(NamedTuple):
-    """What the user may want to do with a result."""
+    """A suggested action on a result."""
 
     text: str
     command: tuple[str, ...] = ()
@@ -60,7 +60,7 @@ def _no_charts(_: StepsOf) -> Iterable[Section]:
 
 @dataclass(frozen=True)
 class Findings:
-    """The answer of a study, and all that supports it or speaks against it."""
+    """The answer of a study, and the evidence for and against it."""
 
     answer: Answer
     warnings: Sequence[Doubt] = ()
@@ -69,7 +69,7 @@ class Findings:
     charts: Charts = _no_charts
     """Makes the charts. The first chart shows the answer."""
     methods: Sequence[Sentence] = ()
-    """What was done, as a paper would say it."""
+    """Sentences for the methods section of a paper."""
     documents: Mapping[str, Any] = field(default_factory=dict)
     """Files by name: text, or values for JSON. None withdraws a file that no longer holds."""
     metrics: Mapping[str, float] = field(default_factory=dict)
@@ -78,7 +78,7 @@ class Findings:
     comparison: Report | None = None
     """The verdicts, if points were compared."""
     is_sample: bool = True
-    """Whether the runs of each point are replicates, so that their means say something."""
+    """Whether the runs of each point are replicates, so that their means are meaningful."""
     draws: Mapping[str, Sequence[Any]] | None = None
     """Values by key that a later experiment can take as its uncertain inputs."""
     analyses: Mapping[str, Any] = field(default_factory=dict)
@@ -94,7 +94,7 @@ class Findings:
     remarks: Sequence[str] = ()
     """Sentences on how the rounds of the study went."""
     main_files: Mapping[str, str] = field(default_factory=dict)
-    """The files to point out, by what to call them."""
+    """The files to point out, by their display names."""
     next_steps: Sequence[NextStep] = ()
     glance: ReportTable | None = None
     """The first chart as a table, for outputs without pictures. It replaces the first of the `overview`."""
@@ -110,16 +110,22 @@ class Findings:
 
     @property
     def headline(self) -> Sequence[Statement]:
-        """The answer in a sentence or two: by default the first, and what most speaks against it."""
+        """The answer in a sentence or two.
+
+        By default, these are the first statement and the next statement that has the opposite
+        verdict on the same points. If there is none, the second statement is used.
+        """
         statements = self.answer.statements
-        both = {Verdict.BETTER, Verdict.WORSE}
+        opposites = {Verdict.BETTER, Verdict.WORSE}
         if self.short_answer or len(statements) < 2:
             return self.short_answer or statements
         first, *rest = statements
-        against = (
-            s for s in rest if s.points == first.points and {s.verdict, first.verdict} == both
+        opposing = (
+            statement
+            for statement in rest
+            if statement.points == first.points and {statement.verdict, first.verdict} == opposites
         )
-        return first, next(against, rest[0])
+        return first, next(opposing, rest[0])
 
     @property
     def overview(self) -> Sequence[ReportTable]:

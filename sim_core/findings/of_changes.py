@@ -1,4 +1,4 @@
-"""What an edit has done to the results, point by point."""
+"""The effects of an edit on the results, point by point."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from quorumlab.sim_core.runs.run_row import State
 
 MAX_METRICS = 4
 LEADING = "leading changes"
-"""Names the comparisons of the metric that leads the answer, among the `analyses`."""
+"""The key in `analyses` for the comparisons of the answer's leading metric."""
 UNSURE = {
     Verdict.UNTESTED: "differs from before {}, and cannot be tested",
     Verdict.INCOMPLETE: "differs from before {}, and missing values leave it inconclusive",
@@ -48,18 +48,35 @@ Runs = Sequence[RunRecord]
 def findings_of_changes(
     heading: str, found: Regression, before: Runs, after: Runs, alpha: float
 ) -> Findings:
-    """Return a statement on each metric that has moved. If none has, the heading says it all."""
+    """Return a statement on each metric that has moved. If none has, the heading says so.
+
+    Args:
+        heading: The heading of the answer.
+        found: The comparison of the two sets of runs.
+        before: The runs before the edit.
+        after: The runs after the edit.
+        alpha: The significance level, for the legend.
+    """
     found = found.of_outcomes
     by_metric: dict[str, list[Comparison]] = {}
-    for each in found.comparisons:
-        if (each.point, each.metric) in found.moved and each.verdict != Verdict.EQUAL:
-            by_metric.setdefault(each.metric, []).append(each)
-    shown = Counter(c.metric for c in (*found.comparisons, *found.overall) if c.is_finding)
-    worse = {c.metric for c in (*found.comparisons, *found.overall) if is_worse(c)}
-    ranked = sorted(by_metric, key=lambda m: (m not in worse, not shown[m], found.place_of(m)))
-    statements = [s for m in ranked[:MAX_METRICS] for s in _of_metric(by_metric[m], found)]
+    for change in found.comparisons:
+        if (change.point, change.metric) in found.moved and change.verdict != Verdict.EQUAL:
+            by_metric.setdefault(change.metric, []).append(change)
+    shown = Counter(
+        change.metric for change in (*found.comparisons, *found.overall) if change.is_finding
+    )
+    worse = {change.metric for change in (*found.comparisons, *found.overall) if is_worse(change)}
+    ranked = sorted(
+        by_metric,
+        key=lambda metric: (metric not in worse, not shown[metric], found.place_of(metric)),
+    )
+    statements = [
+        statement
+        for metric in ranked[:MAX_METRICS]
+        for statement in _of_metric(by_metric[metric], found)
+    ]
     statements += _of_others(found, ranked, after)
-    n_points = len({c.point for c in found.comparisons})
+    n_points = len({change.point for change in found.comparisons})
     gaps = list(_gaps(found, before, after))
     if not statements:
         scope = ""
@@ -67,9 +84,9 @@ def findings_of_changes(
             points = "points" if n_points > 1 else "point"
             scope = f" at the {n_points:,} {points} with results in both"
         heading += f". No metric has moved{scope}" if n_points else ". No metric can be compared"
-    moved = [each for metric in ranked for each in by_metric[metric]]
+    moved = [change for metric in ranked for change in by_metric[metric]]
     pairs = "Runs are paired by seed"
-    if not all(each.found.is_paired for each in moved):
+    if not all(change.found.is_paired for change in moved):
         pairs = "Points that share few seeds or none are compared as independent samples"
     legend = (
         f"{pairs}. ± is the {percent(1 - alpha)} margin, and p allows for all points and metrics."
@@ -87,54 +104,73 @@ def findings_of_changes(
     )
 
 
-def _of_others(found: Regression, ranked: Sequence[str], runs: Runs) -> Iterator[Statement]:
+def _of_others(regression: Regression, ranked: Sequence[str], runs: Runs) -> Iterator[Statement]:
     """Name the metrics that have no statement of their own. Times are left out, as they always move."""
-    moved = {name for _, name in found.moved} - found.other_units.keys()
-    shown = {c.metric for c in (*found.comparisons, *found.overall) if c.is_finding}
+    moved = {name for _, name in regression.moved} - regression.other_units.keys()
+    shown = {
+        comparison.metric
+        for comparison in (*regression.comparisons, *regression.overall)
+        if comparison.is_finding
+    }
     groups = {
         "also changed": [name for name in ranked[MAX_METRICS:] if name in shown],
         "moved, but not clearly": [name for name in ranked[MAX_METRICS:] if name not in shown],
         "moved, and not tested": sorted(
-            n for n in moved - {*ranked} if not is_measured(runs, n) and own_name(n) not in ranked
+            name
+            for name in moved - {*ranked}
+            if not is_measured(runs, name) and own_name(name) not in ranked
         ),
     }
     if ranked or any(groups.values()):
         groups["as before"] = [
-            *dict.fromkeys(c.metric for c in found.comparisons if c.metric not in moved)
+            *dict.fromkeys(
+                comparison.metric
+                for comparison in regression.comparisons
+                if comparison.metric not in moved
+            )
         ]
-    parts = [f"{what}: {some(names)}" for what, names in groups.items() if names]
+    parts = [f"{heading}: {some(names)}" for heading, names in groups.items() if names]
     if parts:
         yield Statement("; ".join(parts))
 
 
-def _other_curves(found: Regression, before: Runs, after: Runs) -> list[str]:
-    """Return the series that end as before, but have another peak or mean."""
-    old = {(run.label, run.pairing, run.horizon): run.courses for run in before}
+def _other_curves(regression: Regression, before: Runs, after: Runs) -> list[str]:
+    """Return the series that end as before, but have a different peak or mean."""
+    old_courses = {(run.label, run.pairing, run.horizon): run.courses for run in before}
     names = {
         name
         for run in after
-        for name, was in old.get(
-            (found.partners.get(run.label, ""), run.pairing, run.horizon), {}
+        for name, old_course in old_courses.get(
+            (regression.partners.get(run.label, ""), run.pairing, run.horizon), {}
         ).items()
-        if run.courses.get(name, was)[:2] != was[:2]
+        if run.courses.get(name, old_course)[:2] != old_course[:2]
     }
-    moved = {name for _, name in found.moved}
-    return sorted(names - moved - {each.metric for each in found.outcomes if each.name in moved})
+    moved = {name for _, name in regression.moved}
+    return sorted(
+        names - moved - {outcome.metric for outcome in regression.outcomes if outcome.name in moved}
+    )
 
 
-def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[Statement]:
-    """Yield what is shown of a metric. If nothing is, say what is open."""
+def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[Statement]:
+    """Yield the established changes of a metric, and statements on the unsettled ones."""
     metric = moved[0].metric
     subject = as_subject(moved[0].words or moved[0].metric)
-    n_points = sum(c.metric == metric for c in found.comparisons)
-    groups = {v: [c for c in moved if c.verdict == v] for v in (Verdict.WORSE, *MARKS, *UNSURE)}
+    n_points = sum(comparison.metric == metric for comparison in regression.comparisons)
+    groups = {
+        verdict: [comparison for comparison in moved if comparison.verdict == verdict]
+        for verdict in (Verdict.WORSE, *MARKS, *UNSURE)
+    }
     verdicts = [verdict for verdict in groups if verdict in MARKS and groups[verdict]]
     is_everywhere = sum(len(groups[verdict]) for verdict in verdicts) == len(moved)
-    overall = [c for c in found.overall if c.metric == metric and not is_everywhere]
-    for each in overall:
-        lead = f"{subject} is {each.verdict}"
-        text = f"{lead} than {_then(each)} on average over the points: {_figures(each)}"
-        yield Statement(text, each.caution, lead, each.verdict, aside=_size(each))
+    overall = [
+        comparison
+        for comparison in regression.overall
+        if comparison.metric == metric and not is_everywhere
+    ]
+    for comparison in overall:
+        lead = f"{subject} is {comparison.verdict}"
+        text = f"{lead} than {_then(comparison)} on average over the points: {_figures(comparison)}"
+        yield Statement(text, comparison.caution, lead, comparison.verdict, aside=_size(comparison))
     for verdict in verdicts:
         lead = f"{subject} is {verdict}"
         (where, largest) = _largest(groups[verdict], n_points)
@@ -154,17 +190,22 @@ def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[State
         verdicts.append(verdict)
 
 
-def _then(each: Comparison) -> str:
+def _then(comparison: Comparison) -> str:
     """Return `before`, or `in NAME` for a result of a scheduled study that has kept an older reference."""
-    return each.baseline.removeprefix(f"{each.point} ")
+    return comparison.baseline.removeprefix(f"{comparison.point} ")
 
 
 def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) -> str:
-    """Say which way the points have moved, if they agree. A count of replicates needs a clear size."""
-    ways = {"higher" if (c.found.difference or 0) > 0 else "lower" for c in group}
+    """Describe an inconclusive change, with its direction if the points agree.
+
+    The advice gives a number of replicates only if the size of the change is clear.
+    """
+    directions = {
+        "higher" if (comparison.found.difference or 0) > 0 else "lower" for comparison in group
+    }
     text = UNSURE[Verdict.TOO_FEW].format(where)
-    if len(ways) == 1 and all(c.found.difference for c in group):
-        text = f"seems {ways.pop()} than before {where}, but that is inconclusive"
+    if len(directions) == 1 and all(comparison.found.difference for comparison in group):
+        text = f"seems {directions.pop()} than before {where}, but that is inconclusive"
     is_vague = largest.replicates_to_settle is None and largest.found.sd
     advice = "add replicates to distinguish it from chance" if is_vague else largest.advice
     return (
@@ -174,7 +215,7 @@ def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) 
 
 def _largest(group: Sequence[Comparison], n_points: int) -> tuple[str, Comparison]:
     """Return where a verdict holds, and the largest of its changes."""
-    largest = max(group, key=lambda each: abs(each.found.difference or 0.0))
+    largest = max(group, key=lambda comparison: abs(comparison.found.difference or 0.0))
     if len(group) == 1:
         return f"at {largest.point}", largest
     if len(group) < n_points:
@@ -187,60 +228,75 @@ def _example(group: Sequence[Comparison], largest: Comparison) -> str:
     return f"{where}: {_figures(largest)}"
 
 
-def _means(each: Comparison) -> list[str]:
-    means = each.found.baseline_mean, each.found.mean
+def _means(comparison: Comparison) -> list[str]:
+    means = comparison.found.baseline_mean, comparison.found.mean
     return distinct([math.nan if mean is None else mean for mean in means])
 
 
-def _evidence(each: Comparison) -> str:
-    if each.is_fact:
+def _evidence(comparison: Comparison) -> str:
+    if comparison.is_fact:
         return "in every run"
-    return "not tested" if each.p_adjusted is None else probability(each.p_adjusted)
+    return "not tested" if comparison.p_adjusted is None else probability(comparison.p_adjusted)
 
 
-def _size(each: Comparison) -> str:
-    return f"{each.amount}, {_evidence(each)}"
+def _size(comparison: Comparison) -> str:
+    return f"{comparison.amount}, {_evidence(comparison)}"
 
 
-def _figures(each: Comparison) -> str:
-    was, now = _means(each)
-    return f"from {was} to {now} {each.meaning.unit}".rstrip() + f" ({_size(each)})"
+def _figures(comparison: Comparison) -> str:
+    was, now = _means(comparison)
+    return f"from {was} to {now} {comparison.meaning.unit}".rstrip() + f" ({_size(comparison)})"
 
 
-def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
-    """Say what only one of the two has: results, points and metrics."""
-    old = {(run.label, run.pairing): run.state for run in before}
-    states = [(r, old.get((found.partners.get(r.label, ""), r.pairing))) for r in after]
+def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
+    """Describe the results, points and metrics that only one of the two sets of runs has."""
+    old_states = {(run.label, run.pairing): run.state for run in before}
+    states = [
+        (run, old_states.get((regression.partners.get(run.label, ""), run.pairing)))
+        for run in after
+    ]
     changed = {
-        "now fail": [r.label for r, was in states if r.state in LOST and was == State.FINISHED],
+        "now fail": [
+            run.label
+            for run, old_state in states
+            if run.state in LOST and old_state == State.FINISHED
+        ],
         "no longer fail": [
-            r.label for r, was in states if r.state == State.FINISHED and was in LOST
+            run.label
+            for run, old_state in states
+            if run.state == State.FINISHED and old_state in LOST
         ],
     }
-    for what, labels in changed.items():
+    for change, labels in changed.items():
         if len(labels) == 1:
-            yield f"1 run {what}s, at {some(labels)}"
+            yield f"1 run {change}s, at {some(labels)}"
         elif labels:
-            yield f"{len(labels):,} runs {what}, at {some([*dict.fromkeys(labels)])}"
-    curves = _other_curves(found, before, after)
+            yield f"{len(labels):,} runs {change}, at {some([*dict.fromkeys(labels)])}"
+    curves = _other_curves(regression, before, after)
     if curves:
         yield f"the curve of {some(curves)} has changed before its last step"
-    if found.other_units:
-        yield f"{OTHER_UNITS.lower()}: {', '.join(found.other_units.values())}"
+    if regression.other_units:
+        yield f"{OTHER_UNITS.lower()}: {', '.join(regression.other_units.values())}"
     added = {*meanings_of(after).added}
-    has = defined(after) - added
-    kept = {*found.partners.values()}
-    had = {name for name in defined(before) - added if name in has or not parse_expression(name)}
-    if found.lost and not changed["now fail"] and had <= has:
-        first, *others = found.lost
+    new_metrics = defined(after) - added
+    kept = {*regression.partners.values()}
+    old_metrics = {
+        name
+        for name in defined(before) - added
+        if name in new_metrics or not parse_expression(name)
+    }
+    if regression.lost and not changed["now fail"] and old_metrics <= new_metrics:
+        first, *others = regression.lost
         yield f"{first}, and {len(others):,} more" if others else first
     alone = {
-        "new points": [run.label for run in after if run.label not in found.partners],
+        "new points": [run.label for run in after if run.label not in regression.partners],
         "points that are gone": [run.label for run in before if run.label not in kept],
-        "new metrics": sorted(has - had) if had else [],
-        "metrics that are gone": sorted(had - has) if has else [],
+        "new metrics": sorted(new_metrics - old_metrics) if old_metrics else [],
+        "metrics that are gone": sorted(old_metrics - new_metrics) if new_metrics else [],
     }
-    parts = [f"{k}: {some([*dict.fromkeys(names)])}" for k, names in alone.items() if names]
+    parts = [
+        f"{heading}: {some([*dict.fromkeys(names)])}" for heading, names in alone.items() if names
+    ]
     if parts:
         yield "; ".join(parts)
 
@@ -248,11 +304,17 @@ def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
 def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
     rows = [
         Row(
-            point_term(c.point),
-            [result_term(c.metric), *_means(c), c.amount, _evidence(c), _word(c)],
-            MARKS[c.verdict][1] if c.is_finding else "",
+            point_term(comparison.point),
+            [
+                result_term(comparison.metric),
+                *_means(comparison),
+                comparison.amount,
+                _evidence(comparison),
+                _word(comparison),
+            ],
+            MARKS[comparison.verdict][1] if comparison.is_finding else "",
         )
-        for c in most_significant(moved, n_rows)
+        for comparison in most_significant(moved, n_rows)
     ]
     heads = "point", "metric", "before", "now", "change", "p", "verdict"
     note = ""
@@ -261,31 +323,40 @@ def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
     return ReportTable("Changes", heads, rows, note, optional=("before", "p"))
 
 
-def _word(each: Comparison) -> str:
-    word = "inconclusive" if each.verdict == Verdict.TOO_FEW else str(each.verdict)
-    return f"{word} (caution)" if each.caution and each.is_finding else word
+def _word(comparison: Comparison) -> str:
+    word = "inconclusive" if comparison.verdict == Verdict.TOO_FEW else str(comparison.verdict)
+    return f"{word} (caution)" if comparison.caution and comparison.is_finding else word
 
 
 def _is_plane(layout: Layout) -> bool:
     return layout.is_grid and len(layout.factors) == 2
 
 
-def _map(layout: Layout, found: Regression, metric: str) -> ReportTable:
+def _map(layout: Layout, regression: Regression, metric: str) -> ReportTable:
     """Return the changes of a metric over two factors."""
     axes = layout.down_and_across(0, 1)
-    down, across = (layout.factors[k] for k in axes)
-    own = {c.point: c for c in found.comparisons if c.metric == metric}
-    form = number_format([0.0, *(c.found.difference or 0.0 for c in own.values())])
+    down, across = (layout.factors[axis] for axis in axes)
+    by_point = {
+        comparison.point: comparison
+        for comparison in regression.comparisons
+        if comparison.metric == metric
+    }
+    form = number_format(
+        [0.0, *(comparison.found.difference or 0.0 for comparison in by_point.values())]
+    )
     values = [[math.nan] * len(across.levels) for _ in down.levels]
     texts = [["-"] * len(across.levels) for _ in down.levels]
     for label, (row, column) in zip(layout.labels, layout.codes[:, axes], strict=True):
-        change = own[label].found.difference if label in own else None
+        change = by_point[label].found.difference if label in by_point else None
         if change is not None:
             values[row][column] = change
-            mark = "*" if own[label].is_finding else ""
+            mark = "*" if by_point[label].is_finding else ""
             texts[row][column] = f"{mark}{change:+z{form}}"
-    rows = [Row(down.text(v), texts[k], values=values[k]) for k, v in enumerate(down.levels)]
+    rows = [
+        Row(down.text(level), texts[index], values=values[index])
+        for index, level in enumerate(down.levels)
+    ]
     title = f"Change of {metric}, with a column for each {across.name}"
-    if any(each.is_finding for each in own.values()):
+    if any(comparison.is_finding for comparison in by_point.values()):
         title += " (* more than chance)"
     return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)

@@ -37,19 +37,22 @@ def findings_of_inputs(report: Report) -> Findings:
 def _tables(report: Report) -> Iterator[ReportTable]:
     for tornado in report.tornados:
         rows = [
-            Row(s.factor, [plain(s.low), str(s.low_at), plain(s.high), str(s.high_at)])
-            for s in tornado.swings
+            Row(
+                swing.factor,
+                [plain(swing.low), str(swing.low_at), plain(swing.high), str(swing.high_at)],
+            )
+            for swing in tornado.swings
         ]
         title = f"{tornado.subject} ({plain(tornado.base)} at the base)"
         yield ReportTable(title, ("factor", "lowest", "at", "highest", "at"), rows)
-    found = report.uncertainty
-    if found is None:
+    uncertainty = report.uncertainty
+    if uncertainty is None:
         return
-    for each in found.influences:
-        between = f" of {each.point} minus {each.baseline}" if each.baseline else ""
-        rows = [Row(key, [percent(round(share, 2))]) for key, share in each.shares.items()]
-        yield ReportTable(each.metric + between, ("input", "share of the variance"), rows)
-    for worth in found.information:
-        gains = {"all, and chance" if found.has_own_chance else "all": worth.perfect}
+    for influence in uncertainty.influences:
+        between = f" of {influence.point} minus {influence.baseline}" if influence.baseline else ""
+        rows = [Row(key, [percent(round(share, 2))]) for key, share in influence.shares.items()]
+        yield ReportTable(influence.metric + between, ("input", "share of the variance"), rows)
+    for worth in uncertainty.information:
+        gains = {"all, and chance" if uncertainty.has_own_chance else "all": worth.perfect}
         rows = [Row(key, [plain(gain)]) for key, gain in (gains | worth.by_input).items()]
         yield ReportTable(f"Value of information in {worth.metric}", ("known", "gain"), rows)

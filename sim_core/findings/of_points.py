@@ -1,8 +1,8 @@
 """The findings about points that stand side by side, in experiments or in another program's table.
 
-`compared` is the whole way from stored runs to `Findings`. It has the outcomes chosen, the points
-compared, and the bands of their curves read. `findings_of_points` is its last step, for callers that
-have a `Report` already or compare nothing.
+`compared` covers the whole path from stored runs to `Findings`: it chooses the outcomes, compares
+the points, and reads the bands of their curves. `findings_of_points` is its last step, for callers
+that have a `Report` already or compare nothing.
 """
 
 from __future__ import annotations
@@ -88,6 +88,14 @@ def compared(
 ) -> Findings:
     """Return the findings on a question about stored runs.
 
+    Args:
+        ledger: The ledger that stores the runs.
+        labels: The labels of the points.
+        records: The runs of these points.
+        question: The question, including its baseline and slice.
+        time: The time axis of the steps.
+        intervals: The intervals of each point by metric, if they are already known.
+
     Raises:
         UserError: a point or a metric is unknown.
     """
@@ -98,12 +106,12 @@ def compared(
 
         records = with_stored_outcomes(ledger, records)
         intervals = ()
-    if question.where:  # after the choice of outcomes, so that all slices have the same
+    if question.where:  # after the choice of outcomes, so that all slices share them
         records = records_where(records, question.where)
         intervals = ()
-        every = labels
+        all_labels = labels
         labels = list(dict.fromkeys(record.label for record in records))
-        if question.baseline in {*every} - {*labels}:
+        if question.baseline in {*all_labels} - {*labels}:
             raise UserError(
                 f"the baseline {question.baseline} is not among the points where {in_words(question.where)}. "
                 "Choose another baseline, or another slice with --where"
@@ -133,7 +141,15 @@ def findings_of_points(
     time: TimeConfig | None = None,
     intervals: Sequence[Mapping[str, Interval]] = (),
 ) -> Findings:
-    """Return the answer, tables and charts of points. Pass their `intervals` if these are known."""
+    """Return the answer, tables and charts for the given points.
+
+    Args:
+        labels: The labels of the points.
+        records: The runs of these points.
+        report: The comparison of the points, or None if they were not compared.
+        time: The time axis of the steps, or None for the default.
+        intervals: The intervals of each point by metric, if they are already known.
+    """
     points = point_results(labels, records, intervals)
     answer = NOT_COMPARED
     tables = [means_of(points, meanings_of(records))]
@@ -145,12 +161,16 @@ def findings_of_points(
         tables += map(ranking_table, report.rankings)
         answer = replace(answer, notes=(*answer.notes, *meanings_of(records).notes))
         answer = PointWords(points).in_answer(answer)
-        first = report.of_outcomes  # the tables also keep the metrics that outcomes stand for
+        outcome_report = (
+            report.of_outcomes
+        )  # the tables also keep the metrics that outcomes stand for
         rest = [
-            c for c in report.comparisons if report.outcomes and c.metric not in report.outcomes
+            comparison
+            for comparison in report.comparisons
+            if report.outcomes and comparison.metric not in report.outcomes
         ]
-        every = replace(first, comparisons=(*first.comparisons, *rest))
-        tables += [*comparisons_of(every), *further_tables(report)]
+        full_report = replace(outcome_report, comparisons=(*outcome_report.comparisons, *rest))
+        tables += [*comparisons_of(full_report), *further_tables(report)]
         overview += percentile_tables(report)
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
         glance = glance_at(sweep, {point.label: point.intervals for point in points})
@@ -213,9 +233,11 @@ def ranking_table(ranking: Ranking, n_rows: int = MAX_ROWS) -> ReportTable:
         Row(point_term(label), cells, "good" if standing.can_be_best else "")
         for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
     ]
-    few = f"the best {n_rows} of {len(rows):,} points; use --json for all"
+    truncation_note = f"the best {n_rows} of {len(rows):,} points; use --json for all"
     title = phrase("Ranking by {}", result_term(ranking.metric))
-    return ReportTable(title, RANKING_HEADS, rows[:n_rows], few if rows[n_rows:] else "")
+    return ReportTable(
+        title, RANKING_HEADS, rows[:n_rows], truncation_note if rows[n_rows:] else ""
+    )
 
 
 def comparisons_of(report: Report) -> list[ReportTable]:
@@ -227,19 +249,25 @@ def comparisons_of(report: Report) -> list[ReportTable]:
         subject = point_term(part.subject) if is_of_point else result_term(part.subject)
         rows = [
             Row(
-                result_term(c.metric) if is_of_point else point_term(c.point),
-                [size_of(c), *(figure(c) for figure in figures.values()), short_verdict(c)],
-                MARKS[c.verdict][1] if c.is_finding else "",
+                result_term(comparison.metric) if is_of_point else point_term(comparison.point),
+                [
+                    size_of(comparison),
+                    *(figure(comparison) for figure in figures.values()),
+                    short_verdict(comparison),
+                ],
+                MARKS[comparison.verdict][1] if comparison.is_finding else "",
             )
-            for c in most_significant(part.rows, MAX_ROWS)
+            for comparison in most_significant(part.rows, MAX_ROWS)
         ]
-        few = f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
+        truncation_note = (
+            f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
+        )
         tables.append(
             ReportTable(
                 phrase("{} against {}", subject, point_term(report.baseline)),
                 (part.first, "n", *figures, "verdict"),
                 rows,
-                few if len(rows) < len(part.rows) else "",
+                truncation_note if len(rows) < len(part.rows) else "",
                 optional=("saved", "d", "higher in", "baseline", "mean"),
             )
         )
@@ -250,37 +278,37 @@ def percentile_tables(report: Report) -> Iterator[ReportTable]:
     """Yield the table of percentiles across runs, if any were asked for."""
     rows = percentile_rows(report)
     if rows:
-        few = (
+        truncation_note = (
             f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
         )
         cells = [
             Row(result_term(metric), [point_term(label), *rest])
             for metric, label, *rest in rows[:MAX_ROWS]
         ]
-        yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, few)
+        yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, truncation_note)
 
 
 def further_tables(report: Report) -> Iterator[ReportTable]:
     """Yield the tables of percentiles, and of a trade-off with prices."""
     yield from percentile_tables(report)
-    found = report.tradeoff
-    if found is not None and found.is_priced:
+    tradeoff = report.tradeoff
+    if tradeoff is not None and tradeoff.is_priced:
         cells = [
             Row(
-                point_term(o.label),
+                point_term(option.label),
                 [
-                    plain(found.means(o)[0]),
-                    f"{found.means(o)[1]:,.5g}",
-                    "{} ({})".format(*found.price(o)).removesuffix(" ()"),
-                    phrase("dominated by {}", point_term(o.dominated_by))
-                    if o.dominated_by
+                    plain(tradeoff.means(option)[0]),
+                    f"{tradeoff.means(option)[1]:,.5g}",
+                    "{} ({})".format(*tradeoff.price(option)).removesuffix(" ()"),
+                    phrase("dominated by {}", point_term(option.dominated_by))
+                    if option.dominated_by
                     else "on the frontier"
-                    if o.is_on_frontier
+                    if option.is_on_frontier
                     else "best at no price",
                 ],
             )
-            for o in found.options[:MAX_ROWS]
+            for option in tradeoff.options[:MAX_ROWS]
         ]
-        metrics = list(map(result_term, found.metrics))
+        metrics = list(map(result_term, tradeoff.metrics))
         heads = ("point", *metrics, "cost per unit", "verdict")
         yield ReportTable(phrase("{} against {}", *metrics), heads, cells)

@@ -29,18 +29,22 @@ FIGURES = "Figures"
 
 
 def within(figure: Figure, where: Where) -> Figure:
-    """Return a figure in a study's slice. For a factor that both name, the figure's own values hold."""
-    own = conditions_of(figure.where)
-    named = set(map(plain_name, own))
-    others = {name: v for name, v in conditions_of(where).items() if plain_name(name) not in named}
-    return figure.model_copy(update={"where": others | own})
+    """Restrict a figure to a study's slice. If both name a factor, the figure's values apply."""
+    figure_conditions = conditions_of(figure.where)
+    named = set(map(plain_name, figure_conditions))
+    study_conditions = {
+        name: values
+        for name, values in conditions_of(where).items()
+        if plain_name(name) not in named
+    }
+    return figure.model_copy(update={"where": study_conditions | figure_conditions})
 
 
 def figures_of(config: ExperimentConfig) -> dict[str, Figure]:
     """Return the figures that a study describes with fields, each in the study's slice."""
     where = config.comparison.where
     named = config.named_figures.items()
-    return {name: within(each, where) for name, each in named if isinstance(each, Figure)}
+    return {name: within(figure, where) for name, figure in named if isinstance(figure, Figure)}
 
 
 def source_of(
@@ -50,20 +54,35 @@ def source_of(
     config: ExperimentConfig,
     steps_of: StepsOf,
 ) -> Source:
-    """Return what the figures of an experiment are drawn from: its runs with their outcomes."""
+    """Return the source of an experiment's figures: its runs with their outcomes.
+
+    Args:
+        found: The findings, which provide the sweep and the outcomes.
+        results: The results to use if the findings have no outcomes.
+        ledger: The ledger that stores the runs.
+        config: The configuration of the study.
+        steps_of: The reader of the runs' steps.
+    """
     from quorumlab.sim_core.findings.figures.source import Source  # slow
 
     sweep = found.comparison.sweep if found.comparison else None
-    own = found.outcomes or results
-    means = dict(zip(own.labels, own.points, strict=True))
+    outcomes = found.outcomes or results
+    means = dict(zip(outcomes.labels, outcomes.points, strict=True))
     time = config.output.time
-    return Source(own.records, sweep, ledger, steps_of, time, config.has_bands, means)
+    return Source(outcomes.records, sweep, ledger, steps_of, time, config.has_bands, means)
 
 
 def with_figures(
     found: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
 ) -> Findings:
-    """Return findings with the files of the study's figures, and with warnings about its titles."""
+    """Return findings with the files of the study's figures, and with warnings about its titles.
+
+    Args:
+        found: The findings to extend.
+        results: The results of the experiment.
+        ledger: The ledger, from which the names of series are read.
+        config: The configuration, with the figures and titles.
+    """
     found = replace(
         found, warnings=(*found.warnings, *_title_doubts(found, results, ledger, config))
     )
@@ -75,11 +94,11 @@ def with_figures(
 
 
 def _title_doubts(
-    found: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
+    findings: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
 ) -> list[Doubt]:
     if not has_titles(config):
         return []
-    runs = (found.outcomes or results).records
+    runs = (findings.outcomes or results).records
     finished = list({run.label: run for run in runs if run.state == State.FINISHED}.values())
     if not finished:
         return []

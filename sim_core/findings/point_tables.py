@@ -30,8 +30,11 @@ def are_numbered(labels: Sequence[str]) -> bool:
 
 
 def settings_in_words(factors: Sequence[Factor], index: int) -> str:
-    """Return what sets a point apart from the others."""
-    return ", ".join(f"{f.short_name} {f.text(f.values[index])}" for f in factors[:MAX_FACTORS])
+    """Describe the settings that distinguish a point from the others."""
+    return ", ".join(
+        f"{factor.short_name} {factor.text(factor.values[index])}"
+        for factor in factors[:MAX_FACTORS]
+    )
 
 
 def main_means(results: ExperimentResults) -> list[ReportTable]:
@@ -39,7 +42,7 @@ def main_means(results: ExperimentResults) -> list[ReportTable]:
     metrics = results.main_metrics
     rows = [
         Row(
-            f"{label} (n={max((found.n for found in point.values()), default=0)})",
+            f"{label} (n={max((interval.n for interval in point.values()), default=0)})",
             [mean_cell(point, metric) for metric in metrics],
         )
         for label, point in zip(results.labels, results.points, strict=True)
@@ -54,8 +57,10 @@ def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     intervals = [point.intervals for point in points]
     main = shown_metrics(intervals, replace(meanings, outcomes=()))
     metrics = list(dict.fromkeys([*shown_metrics(intervals, meanings), *main]))
-    rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
-    title = means_title([p.intervals for p in points])
+    rows = [
+        [in_words(point.intervals.get(metric)) for metric in metrics] for point in points[:MAX_ROWS]
+    ]
+    title = means_title([point.intervals for point in points])
     heads = [result_term(metric, meanings.heading(metric)) for metric in metrics]
     table = _table_of_points(title, heads, rows, points, "runs.parquet")
     others = {name for point in points for name in point.intervals} - set(metrics)
@@ -67,7 +72,10 @@ def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     if not settings:
         return table
     pairs = zip(settings[0].rows, table.rows, strict=True)
-    named = [Row(own.cells[0], [*own.cells[1:], *means.cells]) for own, means in pairs]
+    named = [
+        Row(settings_row.cells[0], [*settings_row.cells[1:], *means.cells])
+        for settings_row, means in pairs
+    ]
     return table._replace(heads=[*settings[0].heads[1:], *heads], rows=named)
 
 
@@ -83,14 +91,16 @@ def with_factor_columns(table: ReportTable, words: PointWords) -> ReportTable:
         return table
     has_names = any(pieces.name for pieces in words.pieces.values())
     has_counts = any(label != row.name for label, row in zip(labels, table.rows, strict=True))
-    parts = Factor(factors[0].names.of_parts, tuple(each.name for each in words.pieces.values()))
+    parts = Factor(
+        factors[0].names.of_parts, tuple(pieces.name for pieces in words.pieces.values())
+    )
     rows = []
     for label, row in zip(labels, table.rows, strict=True):
         name, swept = words.pieces[label]
-        own = [value_term(parts, name) if swept else point_term(label)] if has_names else []
-        values = [value_term(f, f.values[words.places[label]]) for f in factors]
+        name_cells = [value_term(parts, name) if swept else point_term(label)] if has_names else []
+        values = [value_term(factor, factor.values[words.places[label]]) for factor in factors]
         count = [row.name.removeprefix(f"{label} (n=")[:-1]] if has_counts else []
-        first, *cells = *own, *values, *count, *row.cells
+        first, *cells = *name_cells, *values, *count, *row.cells
         rows.append(row._replace(name=first, cells=cells))
     heads = [
         *([parts.name if words.swept else "point"] if has_names else []),
@@ -107,11 +117,12 @@ def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:
     if not factors:
         return []
     rows = [
-        [value_term(f, f.values[index]) for f in factors] for index in range(len(points[:MAX_ROWS]))
+        [value_term(factor, factor.values[index]) for factor in factors]
+        for index in range(len(points[:MAX_ROWS]))
     ]
     names = [factor_term(factor.name) for factor in factors]
     table = _table_of_points("Settings of each point", names, rows, points, "config.yaml")
-    # Here a reader finds the label for a command, so it gets no title.
+    # Readers copy labels from this table into commands, so labels are not replaced by titles.
     return [table._replace(rows=[row._replace(name=str(row.name)) for row in table.rows])]
 
 
@@ -124,5 +135,7 @@ def _table_of_points(
 ) -> ReportTable:
     """Return a table with a row for each of the first points; `file` has all of them."""
     rows = [Row(point_term(point.label), row) for point, row in zip(points, cells, strict=False)]
-    few = f"the first {len(rows)} of {len(points):,} points; see {file} for all"
-    return ReportTable(title, ("point", *heads), rows, few if len(rows) < len(points) else "")
+    truncation_note = f"the first {len(rows)} of {len(points):,} points; see {file} for all"
+    return ReportTable(
+        title, ("point", *heads), rows, truncation_note if len(rows) < len(points) else ""
+    )

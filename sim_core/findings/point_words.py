@@ -8,8 +8,9 @@ the user has given and the swept values:
     in a table        the columns `part`, `delivery_interval` and `reorder_threshold`
 
 A name that all points share is left out. A label that does not spell out its point's values is the
-user's own name, such as `five-vote`, and stays as it is. Only if `experiment.labels` has made it for a point
-of a grid, that point is named by its part and by the values that vary in the part.
+user's own name, such as `five-vote`, and stays as it is. The exception is a label that
+`experiment.labels` has made for a point of a grid. Such a point is named by its part and by the
+values that vary in the part.
 
 The analyses write their sentences with labels, and `PointWords.in_answer` rewords them at the end. So no
 analysis needs to know how a point is shown, and a new one gets the words without any work.
@@ -38,14 +39,14 @@ from quorumlab.sim_core.analysis.comparison.factors import (
 from quorumlab.sim_core.analysis.records import RunRecord
 
 MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")
-"""A word of a sentence. The value of an option is none, since the user may paste that command."""
+"""A word of a sentence. An option's value is excluded, since users may paste that command."""
 NUMBERED = re.compile(r"\b[pt]\d+\b")
 """The label of a point that a design or a search has made."""
 NOT_IN_LABELS = re.compile(r"[^A-Za-z0-9_.-]+")
 
 
 class Pieces(NamedTuple):
-    """A label that is taken apart."""
+    """A label split into a name and swept values."""
 
     name: str
     values: tuple[tuple[int, str], ...] = ()
@@ -70,25 +71,32 @@ class PointWords:
     @cached_property
     def pieces(self) -> dict[str, Pieces]:
         """The pieces of each label."""
-        found = {label: self._pieces_at(place) for label, place in self.places.items()}
-        if len({each.name for each in found.values()}) == 1:
-            found = {label: each._replace(name="") for label, each in found.items() if each.values}
-        uses = Counter(found.values())
+        by_label = {label: self._pieces_at(place) for label, place in self.places.items()}
+        if len({pieces.name for pieces in by_label.values()}) == 1:
+            by_label = {
+                label: pieces._replace(name="")
+                for label, pieces in by_label.items()
+                if pieces.values
+            }
+        uses = Counter(by_label.values())
         return {
-            label: found[label] if uses[found.get(label, Pieces(""))] == 1 else Pieces(label)
+            label: by_label[label] if uses[by_label.get(label, Pieces(""))] == 1 else Pieces(label)
             for label in self.places
         }
 
     def _pieces_at(self, place: int) -> Pieces:
         point = self._points[place]
         part = point.parts[0] if point.parts else ""
-        own = self._swept_in.get(part, [])
-        found = _pieces_of(point.label, self._varying, place, part, own)
-        if not found.values and own and not NUMBERED.search(point.label):
-            values = ((k, self._varying[k].text(self._varying[k].values[place])) for k in own)
-            found = Pieces(part, tuple(values))
-        is_shared = bool(found.values) and found.name == part
-        return found._replace(name="+".join(point.parts)) if is_shared else found
+        swept = self._swept_in.get(part, [])
+        pieces = _pieces_of(point.label, self._varying, place, part, swept)
+        if not pieces.values and swept and not NUMBERED.search(point.label):
+            values = (
+                (axis, self._varying[axis].text(self._varying[axis].values[place]))
+                for axis in swept
+            )
+            pieces = Pieces(part, tuple(values))
+        is_shared = bool(pieces.values) and pieces.name == part
+        return pieces._replace(name="+".join(point.parts)) if is_shared else pieces
 
     @cached_property
     def _swept_in(self) -> dict[str, list[int]]:
@@ -99,22 +107,31 @@ class PointWords:
                 members.setdefault(part, []).append(point)
         places = {factor.name: place for place, factor in enumerate(self._varying)}
         return {
-            part: [places[f.name] for f in factors_of(with_formulas(points)) if f.name in places]
+            part: [
+                places[factor.name]
+                for factor in factors_of(with_formulas(points))
+                if factor.name in places
+            ]
             for part, points in members.items()
         }
 
     @cached_property
     def swept(self) -> list[Factor]:
         """The factors that labels spell out, in that order."""
-        places = dict.fromkeys(place for each in self.pieces.values() for place, _ in each.values)
+        places = dict.fromkeys(
+            place for pieces in self.pieces.values() for place, _ in pieces.values
+        )
         return [self._varying[place] for place in places]
 
     @cached_property
     def factors(self) -> list[Factor]:
         """The factors that tell the points apart."""
-        if self.swept and not any(NUMBERED.search(each.name) for each in self.pieces.values()):
+        if self.swept and not any(NUMBERED.search(pieces.name) for pieces in self.pieces.values()):
             return self.swept
-        return [*self.swept, *(f for f in factors_of(self._points) if f not in self.swept)]
+        return [
+            *self.swept,
+            *(factor for factor in factors_of(self._points) if factor not in self.swept),
+        ]
 
     def words(self, label: str) -> str:
         """Return the words for a point, such as `burnt, rain 2`."""
@@ -136,14 +153,14 @@ class PointWords:
     def in_answer(self, answer: Answer) -> Answer:
         """Return an answer with words in place of labels."""
         statements = tuple(
-            each._replace(
-                claim=self.in_text(each.claim),
-                caution=self.in_text(each.caution),
-                lead=self.in_text(each.lead),
-                aside=self.in_text(each.aside),
-                reference=self.in_text(each.reference),
+            statement._replace(
+                claim=self.in_text(statement.claim),
+                caution=self.in_text(statement.caution),
+                lead=self.in_text(statement.lead),
+                aside=self.in_text(statement.aside),
+                reference=self.in_text(statement.reference),
             )
-            for each in answer.statements
+            for statement in answer.statements
         )
         return replace(
             answer,
@@ -169,35 +186,35 @@ def _pieces_of(
     after_part = len(part) + 1 if label.startswith(f"{part}_") else 0
     padded = f"_{label.replace('/', '_')}_"
     # By where a piece starts: the place of its factor, and where its value starts.
-    found: dict[int, tuple[int, int]] = {}
+    by_start: dict[int, tuple[int, int]] = {}
     taken: set[int] = set()
     # A longer key goes first, since `_rate-` also occurs in `_birth_rate-`. Of `birth.rate` and
     # `death.rate`, the one that the part sweeps goes first.
     for place in sorted(
-        range(len(factors)), key=lambda k: (-len(_key_of(factors[k])), k not in swept)
+        range(len(factors)), key=lambda axis: (-len(_key_of(factors[axis])), axis not in swept)
     ):
         factor = factors[place]
         value = factor.values[point]
         for match in re.finditer(f"_(?:then-)?{re.escape(_key_of(factor))}-", padded):
             if match.end() not in taken and _spells(padded[match.end() :], value):
-                found[match.start()] = place, match.end()
+                by_start[match.start()] = place, match.end()
                 taken.add(match.end())
                 break
-    if not found:
+    if not by_start:
         return Pieces(label)
-    keyed = {place for place, _ in found.values()}
+    keyed = {place for place, _ in by_start.values()}
     for place, factor in enumerate(factors):  # the option of a config group stands alone
         start = padded.find(f"_{factor.values[point]}_", after_part)
         if place not in keyed and isinstance(factor.values[point], str) and start >= 0:
-            found.setdefault(start, (place, start + 1))
+            by_start.setdefault(start, (place, start + 1))
     values = []
-    for start, end in pairwise([*sorted(found), len(padded) - 1]):
-        place, begin = found[start]
+    for start, end in pairwise([*sorted(by_start), len(padded) - 1]):
+        place, begin = by_start[start]
         factor = factors[place]
         if not _is_spelling(padded[begin:end], factor.values[point]):
             return Pieces(label)
         values.append((place, factor.text(factor.values[point])))
-    return Pieces(label[: max(0, min(found) - 1)], tuple(values))
+    return Pieces(label[: max(0, min(by_start) - 1)], tuple(values))
 
 
 def _key_of(factor: Factor) -> str:

@@ -29,9 +29,9 @@ Sentence = str | Cited
 
 def joined(parts: Iterable[str], separator: str = ", ") -> str:
     """Return the first parts as a list with "and"."""
-    every = list(parts)
-    *first, last = every[:MAX_NAMED] or [""]
-    n_more = len(every[MAX_NAMED:])
+    all_parts = list(parts)
+    *first, last = all_parts[:MAX_NAMED] or [""]
+    n_more = len(all_parts[MAX_NAMED:])
     if n_more:
         first = [*first, last]
         last = f"{n_more:,} more"
@@ -40,9 +40,9 @@ def joined(parts: Iterable[str], separator: str = ", ") -> str:
 
 def span_of(counts: Iterable[int], noun: str) -> str:
     """Return the range of some counts, such as "5 to 20 runs"."""
-    every = list(counts)
-    low = min(every)
-    high = max(every)
+    all_counts = list(counts)
+    low = min(all_counts)
+    high = max(all_counts)
     if low < high:
         return f"{low:,} to {high:,} {noun}s"
     return f"1 {noun}" if low == 1 else f"{low:,} {noun}s"
@@ -80,8 +80,8 @@ def _factor(factor: Factor, *, is_drawn: bool) -> str:
 def factors_in_words(factors: Mapping[str, Factor], *, are_drawn: bool = True) -> str:
     """Return factors with their values, and with their distributions if they are drawn."""
     return joined(
-        f"{key.removeprefix('parameters.')} ({_factor(f, is_drawn=are_drawn)})"
-        for key, f in factors.items()
+        f"{key.removeprefix('parameters.')} ({_factor(factor, is_drawn=are_drawn)})"
+        for key, factor in factors.items()
     )
 
 
@@ -91,10 +91,10 @@ def equations(values: Mapping[str, str]) -> str:
 
 
 def values_as_text(settings: Mapping[str, Any]) -> dict[str, str]:
-    """Return settings by their short names, with their values as short texts."""
+    """Return settings by their short names, with their values as short strings."""
     return {
         key.removeprefix("parameters."): shortened(
-            v if isinstance(v, str) else json.dumps(v), MAX_VALUE
+            value if isinstance(value, str) else json.dumps(value), MAX_VALUE
         )
-        for key, v in settings.items()
+        for key, value in settings.items()
     }

@@ -7,7 +7,7 @@ screen of a command therefore gives the first outcome a sentence, and all outcom
     wait     falls, 18.8 to 6.6   falls, 18.8 to 6.6
     cost     rises, 8.29 to 24.3  no effect
 
-The cells word the same claims as the sentences (`sweeps/slices.py`), so the two cannot disagree.
+The cells express the same claims as the sentences (`sweeps/slices.py`), so the two cannot disagree.
 """
 
 from __future__ import annotations
@@ -45,7 +45,11 @@ def shapes_table(sweep: Sweep) -> ReportTable | None:
     """
     layout = sweep.layout
     shown = {response.metric for response in sweep.shown}
-    responses = [r for r in sweep.responses if (r.shown or r.unconfirmed) and not r.repeats]
+    responses = [
+        response
+        for response in sweep.responses
+        if (response.shown or response.unconfirmed) and not response.repeats
+    ]
     responses.sort(key=lambda response: response.metric not in shown)
     if not layout.is_grid or not 1 < len(layout.factors) <= MAX_FACTORS or len(responses) < 2:
         return None
@@ -83,7 +87,7 @@ def _cell(layout: Layout, response: Response, axis: int) -> str:
 
 
 def _of_one(layout: Layout, factor: Factor, claim: FactorClaim) -> str:
-    conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
+    conditions = " and ".join(condition_in_words(layout, condition) for condition in claim.where)
     where = f"where {conditions}" if conditions else ""
     if isinstance(claim, MovingTurn):
         parts = [

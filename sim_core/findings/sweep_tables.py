@@ -42,7 +42,10 @@ PARTLY = "~"
 
 
 def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
-    """Return the outcomes over one factor, or the leading one over several. `intervals` are those of the points, if wanted."""
+    """Return a table of the outcomes over one factor, or of the leading outcome over several.
+
+    `intervals` holds the points' intervals. If it is empty, no margins of error are shown.
+    """
     first = sweep.lead
     layout = sweep.layout
     if not layout.is_grid:
@@ -62,7 +65,7 @@ def _means(
     finite = response.column.finite
     points = response.column.points
     known = ([mean_of(finite[label]) for label in group if label in finite] for group in groups)
-    means = [mean_of(np.array(own)) if own else math.nan for own in known]
+    means = [mean_of(np.array(point_means)) if point_means else math.nan for point_means in known]
     form = number_format(means)
     texts = []
     for mean, group in zip(means, groups, strict=True):
@@ -70,7 +73,9 @@ def _means(
             outcomes = {str(value) for label in group for value in points[label].values()}
             texts.append("failed" if "None" in outcomes else min(outcomes, default="-"))
         else:
-            n_whole = sum(len(finite[x]) == len(points[x]) for x in group if x in finite)
+            n_whole = sum(
+                len(finite[label]) == len(points[label]) for label in group if label in finite
+            )
             mark = PARTLY if n_whole < size else ""
             texts.append(f"{mark}{mean:z{form}}")
     return means, texts
@@ -81,8 +86,11 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
     (factor,) = sweep.layout.factors
     shown = sweep.shown
     if len(shown) > MAX_PANELS:  # panels with several entries
-        kept = {each.metric for each in sorted(shown, key=lambda r: not r.shown)[:MAX_PANELS]}
-        shown = [each for each in shown if each.metric in kept]
+        kept = {
+            response.metric
+            for response in sorted(shown, key=lambda response: not response.shown)[:MAX_PANELS]
+        }
+        shown = [response for response in shown if response.metric in kept]
     labels = [sweep.layout.labels[cell] for cell in np.argsort(sweep.layout.codes[:, 0])]
     groups = [[label] for label in labels]
     columns = list[tuple[str, list[str]]]()
@@ -96,8 +104,8 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
             columns.append(("", [_bar(mean, np.nanmax(means)) for mean in means]))
     heads, cells = zip(*columns, strict=True)
     rows = [
-        Row(factor.text(level), own, values=[mean])
-        for level, mean, *own in zip(
+        Row(factor.text(level), row_cells, values=[mean])
+        for level, mean, *row_cells in zip(
             factor.levels, _means(sweep.lead, groups)[0], *cells, strict=True
         )
     ]
@@ -117,9 +125,14 @@ def _beside(
     finite = response.column.finite
     if response.groups is not None:
         cut = response.groups.cut
-        shares = [percent(float((finite[x] > cut).mean())) if x in finite else "-" for x in labels]
+        shares = [
+            percent(float((finite[label] > cut).mean())) if label in finite else "-"
+            for label in labels
+        ]
         return [(f"runs above {cut:,.12g}", shares)]
-    margins = [intervals[x][response.metric].half_width if intervals else None for x in labels]
+    margins = [
+        intervals[label][response.metric].half_width if intervals else None for label in labels
+    ]
     if (
         max(filter(None, margins), default=0) <= 1e-9 * response.size
         or column.is_binary
@@ -130,7 +143,7 @@ def _beside(
     largest = max(filter(None, margins))
     if not f"{largest:{form}}".strip("0.,"):  # the means have too few digits to show it
         form = ".1g"
-    return [("±", ["-" if each is None else f"{each:{form}}" for each in margins])]
+    return [("±", ["-" if margin is None else f"{margin:{form}}" for margin in margins])]
 
 
 def _bar(mean: float, largest: float) -> str:
@@ -144,7 +157,7 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     row, column = layout.down_and_across(strongest, second)
     down = layout.factors[row]
     across = layout.factors[column]
-    others = [layout.factors[k] for k in hidden]
+    others = [layout.factors[axis] for axis in hidden]
     width = len(across.levels)
     groups: list[list[str]] = [[] for _ in range(len(down.levels) * width)]
     for label, codes in zip(layout.labels, layout.codes, strict=True):
@@ -161,7 +174,7 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     title = f"{name}{over}, with a column for each {across.short_name}"
     # A point that two parts share has a cell in each of them, and needs no explanation.
     cells = Counter(zip(layout.labels, layout.parts or layout.labels, strict=True))
-    if repeated := list(dict.fromkeys(label for (label, _), n in cells.items() if n > 1)):
+    if repeated := list(dict.fromkeys(label for (label, _), count in cells.items() if count > 1)):
         title += (
             f". The mean of {some(repeated)} is repeated for each value of a setting that it lacks"
         )
@@ -180,22 +193,34 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
         if (curve := surface.curve(axis, np.isin(np.arange(len(surface.codes)), cells)))
     ]
     means = [(curve.means.values * curve.surface.scale).tolist() for curve in curves]
-    every = [value for own in means for value in own]
-    form = number_format(every)
+    all_means = [value for curve_means in means for value in curve_means]
+    form = number_format(all_means)
     rows = []
     for curve, values in list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]:
         codes = curve.surface.codes
         factors = sweep.layout.factors
-        others = [codes[c.cells] for c in curves if c.axis == curve.axis and c is not curve]
+        others = [
+            codes[other.cells]
+            for other in curves
+            if other.axis == curve.axis and other is not curve
+        ]
         conditions = (
             conditions_of_block(factors, codes[curve.cells], others, curve.axis) if others else []
         )
-        where = " and ".join(condition_in_words(sweep.layout, each) for each in conditions)
-        line = "".join(BLOCKS[round(7 * _part(value, min(every), max(every)))] for value in values)
-        ends = [f"{values[k]:z{form}} at {curve.factor.text(curve.levels[k])}" for k in (0, -1)]
+        where = " and ".join(
+            condition_in_words(sweep.layout, condition) for condition in conditions
+        )
+        line = "".join(
+            BLOCKS[round(7 * _part(value, min(all_means), max(all_means)))] for value in values
+        )
+        ends = [
+            f"{values[end]:z{form}} at {curve.factor.text(curve.levels[end])}" for end in (0, -1)
+        ]
         name = f"{curve.factor.short_name}, where {where}" if where else curve.factor.short_name
         averaged = [
-            factors[k].short_name for k in varying_axes(codes[curve.cells]) if k != curve.axis
+            factors[axis].short_name
+            for axis in varying_axes(codes[curve.cells])
+            if axis != curve.axis
         ]
         if averaged:
             name += f" (mean over {some(averaged)})"
@@ -206,20 +231,28 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
 
 
 def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
-    alone = sorted((e for e in first.effects if e.means), key=lambda effect: -effect.share)
-    every = [mean.value for effect in alone for mean in effect.means]
+    main_effects = sorted(
+        (effect for effect in first.effects if effect.means), key=lambda effect: -effect.share
+    )
+    all_means = [mean.value for effect in main_effects for mean in effect.means]
     rows = []
-    for effect in alone[:MAX_FACTORS]:
+    for effect in main_effects[:MAX_FACTORS]:
         factor = sweep.layout.factors[sweep.layout.axis(effect.factors[0])]
         values = [mean.value for mean in effect.means]
-        line = "".join(BLOCKS[round(7 * _part(value, min(every), max(every)))] for value in values)
+        line = "".join(
+            BLOCKS[round(7 * _part(value, min(all_means), max(all_means)))] for value in values
+        )
         ends = map(
             plain if factor.is_number else factor.text, (factor.levels[0], factor.levels[-1])
         )
         span = " to ".join(distinct([min(values), max(values)]))
         share = percent(round(effect.share, 2))
         rows.append(Row(factor.short_name, [next(ends), line[:BAR], next(ends), span, share]))
-    some_only = f" (the strongest {len(rows)} of {len(alone)})" if len(rows) < len(alone) else ""
+    some_only = (
+        f" (the strongest {len(rows)} of {len(main_effects)})"
+        if len(rows) < len(main_effects)
+        else ""
+    )
     heads = "factor", "from", "", "to", first.metric, "share of the variance"
     return ReportTable(f"Mean {first.metric} over each factor by itself{some_only}", heads, rows)
 

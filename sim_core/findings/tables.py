@@ -23,14 +23,14 @@ class Row(NamedTuple):
 
 
 class ReportTable(NamedTuple):
-    """A table whose cells are text."""
+    """A table whose cells are strings."""
 
     title: str
     heads: Sequence[str]
     rows: Sequence[Row]
     note: str = ""
     columns_are: str = ""
-    """What the columns stand for, if they may change places with the rows."""
+    """The noun for the columns, such as "metric", if the table may be transposed."""
     optional: Sequence[str] = ()
     """The headings of columns that a narrow terminal may leave out, the least important first."""
     has_words: bool = False
@@ -54,10 +54,14 @@ class ReportTable(NamedTuple):
         rows = _telling(values, n_rows)
         columns = _telling(values.T, n_columns)
         part = self._replace(
-            rows=[self.rows[k]._replace(values=values[k, columns].tolist()) for k in rows]
+            rows=[
+                self.rows[index]._replace(values=values[index, columns].tolist()) for index in rows
+            ]
         )
         sizes = zip((rows, columns), values.shape, ("rows", "columns"), strict=True)
-        cut = ", ".join(f"{len(kept)} of {n:,} {noun}" for kept, n, noun in sizes if len(kept) < n)
+        cut = ", ".join(
+            f"{len(kept)} of {total:,} {noun}" for kept, total, noun in sizes if len(kept) < total
+        )
         part = part.columns(columns) if self.is_map else part
         return part._replace(title=f"{self.title} ({cut})") if cut else part
 
@@ -72,8 +76,10 @@ class ReportTable(NamedTuple):
 
     def columns(self, places: Sequence[int]) -> ReportTable:
         """Return the table with the names of its rows and some of their cells."""
-        rows = [row._replace(cells=[row.cells[k] for k in places]) for row in self.rows]
-        return self._replace(heads=[self.heads[0], *(self.heads[k + 1] for k in places)], rows=rows)
+        rows = [row._replace(cells=[row.cells[place] for place in places]) for row in self.rows]
+        return self._replace(
+            heads=[self.heads[0], *(self.heads[place + 1] for place in places)], rows=rows
+        )
 
     def head(self, n_rows: int) -> ReportTable:
         """Return the table with its first rows only, and a title that says so."""
@@ -85,7 +91,11 @@ class ReportTable(NamedTuple):
 
 
 def _telling(values: Values, n: int) -> list[int]:
-    """Return the extreme and the outer rows, then one by one the row furthest from the lines between those."""
+    """Return the indices of the `n` most informative rows.
+
+    The rows with the extreme means and the outer rows come first. Then the row that is furthest
+    from the interpolation of the kept rows is added, one at a time.
+    """
     if len(values) <= n:
         return list(range(len(values)))
     values = values / scale_of(values[np.isfinite(values)])

@@ -33,11 +33,11 @@ MAX_IN_A_LABEL = 4
 
 
 class Term(str):
-    """A string that has other words for a reader."""
+    """A string that can be replaced by a title for readers."""
 
     __slots__ = ("titled",)
     titled: Callable[[Titles], str | None]
-    """Returns those words, or None if the study has none."""
+    """Returns that title, or None if the study has none."""
 
 
 def _term(text: str, titled: Callable[..., str | None], /, **arguments: Any) -> str:
@@ -73,12 +73,12 @@ def phrase(form: str, *parts: str) -> str:
 
 @dataclass(frozen=True)
 class Titles:
-    """Rewords the tables about some runs."""
+    """Replaces the terms in tables about the given runs by titles."""
 
     records: Sequence[RunRecord]
 
     def with_titles(self, table: ReportTable) -> ReportTable:
-        """Return a table as a reader gets it."""
+        """Return a table with its terms replaced by their titles."""
         rows = [
             row._replace(name=self._shown(row.name), cells=list(map(self._shown, row.cells)))
             for row in table.rows
@@ -137,8 +137,8 @@ class Titles:
             return {}
         labels = list(self._examples)
         named = self._words.titles_of_values(Factor("point", tuple(labels)))
-        found = self._of_swept_points(points_of(labels, self.records))
-        return found | {label: as_plain(title) for label, title in named.items()}
+        swept_titles = self._of_swept_points(points_of(labels, self.records))
+        return swept_titles | {label: as_plain(title) for label, title in named.items()}
 
     def _of_swept_points(self, points: Sequence[PointResult]) -> dict[str, str]:
         """Return words such as `Burnt, Rainfall 2` for labels such as `burnt_rain-2`."""
@@ -151,29 +151,37 @@ class Titles:
             return self._with_titles_of_parts(points)
         factors = [layout.factors[axis] for axis in layout.order_of_sweep]
         titles = list(map(self._words.titles_of_values, factors))
-        has_titles = any(titles) or any(self._words.title_of_factor(f.name) for f in factors)
+        has_titles = any(titles) or any(
+            self._words.title_of_factor(factor.name) for factor in factors
+        )
         if not has_titles or len(factors) > MAX_IN_A_LABEL:
             return {}
-        columns = [self._of_values(f, own) for f, own in zip(factors, titles, strict=True)]
+        columns = [
+            self._of_values(factor, value_titles)
+            for factor, value_titles in zip(factors, titles, strict=True)
+        ]
         return {label: ", ".join(row) for label, *row in zip(layout.labels, *columns, strict=True)}
 
     def _of_values(self, factor: Factor, titles: dict[Any, str]) -> list[str]:
         """Return the words for the value of a factor at each point."""
-        before = "" if factor.is_of_parts else f"{self.of_factor(factor.name)} "
-        words = {x: _plain(titles.get(x)) or before + factor.text(x) for x in factor.levels}
+        prefix = "" if factor.is_of_parts else f"{self.of_factor(factor.name)} "
+        words = {
+            level: _plain(titles.get(level)) or prefix + factor.text(level)
+            for level in factor.levels
+        }
         return [words[value] for value in factor.values]
 
     def _with_titles_of_parts(self, points: Sequence[PointResult]) -> dict[str, str]:
         """Return the labels that begin with a part that has a title, such as `Full grid, dose-2`."""
         parts = tuple(dict.fromkeys(part for point in points for part in point.parts))
         titles = self._words.titles_of_values(Factor(self._names.of_parts, parts))
-        found = {}
+        by_label = {}
         for point in points:
             for part in filter(titles.get, point.parts):
                 if f"{point.label}_".startswith(f"{part}_"):
                     rest = point.label[len(part) + 1 :]
-                    found[point.label] = ", ".join(filter(None, [as_plain(titles[part]), rest]))
-        return found
+                    by_label[point.label] = ", ".join(filter(None, [as_plain(titles[part]), rest]))
+        return by_label
 
 
 def _plain(title: str | None) -> str | None:

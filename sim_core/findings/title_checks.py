@@ -36,7 +36,9 @@ def has_titles(config: ExperimentConfig) -> bool:
 
 
 def _described(config: ExperimentConfig) -> dict[str, Figure]:
-    return {n: each for n, each in config.named_figures.items() if isinstance(each, Figure)}
+    return {
+        name: figure for name, figure in config.named_figures.items() if isinstance(figure, Figure)
+    }
 
 
 def _sections(config: ExperimentConfig) -> dict[str, Mapping[str, str]]:
@@ -94,7 +96,7 @@ def _doubts(
         for key in (key for key in titles if key not in known and not NAMED_STEP.fullmatch(key)):
             given, equals, value = key.partition("=")
             name = full_name(given, settings)
-            if not any(name in own for own in settings.values()):
+            if not any(name in point_settings for point_settings in settings.values()):
                 advice = _on_name(key, known, are_all_known=results is not None)
             else:
                 advice = (
@@ -118,8 +120,8 @@ def _words_of(result: str) -> Iterator[str]:
     """Yield the keys by which `titles` may call a result. `state.ill` is also `state`, `ill` and `state=ill`."""
     yield result
     for separator in "=.":
-        group, found, value = result.rpartition(separator)
-        if found:
+        group, matched_separator, value = result.rpartition(separator)
+        if matched_separator:
             yield from (group, value, f"{group}={value}")
 
 
@@ -128,8 +130,10 @@ def _on_value(key: str, value: str, levels: list[Any], titles: Collection[str]) 
     if equal_levels(value, levels):
         return None
     prefix = key.removesuffix(value)
-    values = (each.removeprefix(prefix) for each in titles if each.startswith(prefix))
-    titled = [level for each in values for level in equal_levels(each, levels)]
+    values = (
+        title_key.removeprefix(prefix) for title_key in titles if title_key.startswith(prefix)
+    )
+    titled = [level for titled_value in values for level in equal_levels(titled_value, levels)]
     if all(level in titled for level in levels):
         return None
     return f"The values are {listed(list(map(str, levels)))}"
@@ -142,7 +146,7 @@ def _on_name(key: str, known: Collection[str], *, are_all_known: bool) -> str | 
         return None
     # Before the runs, `late` beside the factor `rate` is more likely a result than a mistake.
     near = similar_names(key, sorted(known), likeness=0.6 if are_all_known else 0.8)
-    near = near or [each for each in sorted(known) if sorted(each) == sorted(key)]
+    near = near or [candidate for candidate in sorted(known) if sorted(candidate) == sorted(key)]
     if near:
         return f"Did you mean {near[0]}?"
     return "Name a factor, FACTOR=VALUE, a part or a result" if are_all_known else None

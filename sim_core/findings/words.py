@@ -1,6 +1,6 @@
 """The words that people read for a factor, a value or a result: on axes, in legends and in tables.
 
-The first of these that exists is taken:
+The first of these sources that exists is used:
 
 1. The entry in `titles`, as it is. A figure's own `titles` come before those of the study.
 2. The `title` and the `unit` in `metrics`, which may describe a factor too.
@@ -48,17 +48,22 @@ class Words:
     """The short names of its factors."""
 
     def with_titles(self, titles: Mapping[str, str]) -> Words:
-        """Return the words with further titles, which come first."""
+        """Return the words with additional titles, which take precedence."""
         if not titles:
             return self
-        own = {key: title for key, title in self.meanings.titles.items() if key not in titles}
-        return replace(self, meanings=replace(self.meanings, titles={**titles, **own}))
+        remaining_titles = {
+            key: title for key, title in self.meanings.titles.items() if key not in titles
+        }
+        return replace(self, meanings=replace(self.meanings, titles={**titles, **remaining_titles}))
 
     def keys_of(self, factor: str) -> list[str]:
         """Return the names by which `titles` may call a factor. The last one is the shortest."""
         short = self.names.short(factor)
         n_dropped = factor.count(".") - short.count(".")
-        return [f"parameters.{factor}", *(factor.split(".", k)[-1] for k in range(n_dropped + 1))]
+        return [
+            f"parameters.{factor}",
+            *(factor.split(".", n_splits)[-1] for n_splits in range(n_dropped + 1)),
+        ]
 
     def _given(self, keys: Sequence[str]) -> str | None:
         return next((title for key, title in self.meanings.titles.items() if key in keys), None)
@@ -84,7 +89,7 @@ class Words:
         """Return the titles that some values of a factor have. Equal titles get their values added."""
         keys = self.keys_of(factor.name)
         is_of_parts = factor.name in NAMES
-        found: dict[Any, str] = {}
+        titles: dict[Any, str] = {}
         for key, title in self.meanings.titles.items():
             name, equals, value = key.partition("=")
             if equals and name in keys:
@@ -92,13 +97,13 @@ class Words:
             else:
                 levels = [key] if is_of_parts and key in factor.levels else []
             for level in levels:
-                found.setdefault(level, title)
-        if not found:
-            return found
-        counts = Counter(found.get(level, factor.text(level)) for level in factor.levels)
+                titles.setdefault(level, title)
+        if not titles:
+            return titles
+        counts = Counter(titles.get(level, factor.text(level)) for level in factor.levels)
         return {
             level: title if counts[title] == 1 else f"{title} ({factor.text(level)})".strip()
-            for level, title in found.items()
+            for level, title in titles.items()
         }
 
     def titled(self, factor: Factor) -> Factor:
@@ -115,8 +120,10 @@ class Words:
 
     def named_steps(self) -> dict[int, str]:
         """Return the steps that have a title, as `step=15: Lockdown` gives one."""
-        found = ((NAMED_STEP.fullmatch(key), title) for key, title in self.meanings.titles.items())
-        return {int(match[1]): title for match, title in found if match}
+        matches = (
+            (NAMED_STEP.fullmatch(key), title) for key, title in self.meanings.titles.items()
+        )
+        return {int(match[1]): title for match, title in matches if match}
 
     def title_of_result(self, name: str, *, with_unit: bool = True) -> str | None:
         """Return the study's own words for an outcome, a series or a formula, or None if it has none."""
