@@ -1,4 +1,4 @@
-"""What a run is, how it is identified, and how it is simulated so that it can stop and go on later.
+"""Define and identify runs, and simulate them so that they can be stopped and resumed.
 
 A *point* is one configuration of the model, and a *run* is one replicate of a point. Its *run key*
 is a hash of everything that its results depend on, so two runs with equal keys can share a result.
@@ -13,19 +13,18 @@ The life of a run, with the module that does each part:
    uncertain inputs.
 2. The driver asks the ledger for a result or a checkpoint with that key (`ledger/choice.py`).
 3. A worker gets a batch of runs (`batch`), and simulates each as a series of *segments*
-   (`simulate`). `watch` reports meanwhile how far it is, and `activity` shows that to other
-   commands.
+   (`simulate`). Meanwhile, `watch` reports the progress, and `activity` shows it to other commands.
 4. A segment has the values of its steps (`series`), their hashes (`hash_chain`, `series_chain`),
    and usually a *checkpoint*: the model's state after its last step (`checkpoints`). A large state
    travels in parts (`large_states`, `checkpoint_parts`).
 5. The driver signs the checkpoint of a user's model (`signatures`), stores the run's files
    (`run_files`, `small_files`, `records`), and commits the segment to the ledger.
-6. Later commands read the run as a `RunRow` (`run_row`). If it is simulated again, `same_run` says
-   whether both gave the same.
+6. Later commands read the run as a `RunRow` (`run_row`). If the run is simulated again, `same_run`
+   decides whether both results are the same.
 
 For example, a run of 120 steps with `checkpoint.every=50` has the segments 0-49, 50-99 and 100-119.
-If the command is killed in step 70, the next one computes the same key, finds the checkpoint before
-step 50, and resumes there. A later experiment of 200 steps goes on from the checkpoint before
-step 120. Runs that differ only from some step on can also share the steps before it: see
+If the command is killed in step 70, the next command computes the same key, finds the checkpoint
+before step 50, and resumes there. A later experiment of 200 steps resumes from the checkpoint
+before step 120. Runs that differ only from some step on can also share the earlier steps: see
 `warm_ups`.
 """

@@ -1,4 +1,4 @@
-"""What a running experiment shows to `status` and `logs`, through files in `logs/running/`.
+"""Show a running experiment to `status` and `logs`, through files in `logs/running/`.
 
 The driver replaces one JSON file about once a second, and appends the output of each run to a text
 file. The ledger is not used for this, because a transaction at the start of each run would take
@@ -30,7 +30,7 @@ LATE_SECONDS = 10.0
 
 @dataclass(frozen=True)
 class Executing:
-    """What one worker is busy with."""
+    """The runs that one worker is executing."""
 
     run_keys: tuple[str, ...]
     place: str
@@ -45,12 +45,12 @@ class Executing:
 
     @property
     def is_late(self) -> bool:
-        """Whether the run takes so much longer than the others of its point that its end cannot be told."""
+        """Whether the run is so much slower than its point's others that its end is unpredictable."""
         usual = self.usual_seconds
         return usual is not None and self.seconds > max(LATE_SECONDS, LATE_FACTOR * usual)
 
     def __str__(self) -> str:
-        """Return where it is executed, for how long, and at which step."""
+        """Return the run's location, elapsed time and current step."""
         if self.is_compiling:
             return f"on {self.place}, which is compiling the model"
         step = f", at step {self.step:,} of {self.steps:,}" if self.steps > 1 else ""
@@ -64,26 +64,28 @@ class Activity:
 
     time: float
     executing: tuple[Executing, ...]
-    """What each worker does. The one that has been at it longest comes first."""
+    """The current work of each worker, ordered by elapsed time, longest first."""
     n_waiting: int
     seconds_left: float | None
-    """The estimate leaves out the runs that are late. It is None until some run has shown its pace."""
+    """The estimated time left, without late runs. It is None until some run has been timed."""
     has_later_rounds: bool = False
 
     def __str__(self) -> str:
         """Return the numbers of runs, and the time left."""
-        n_runs = sum(len(each.run_keys) for each in self.executing)
+        n_runs = sum(len(execution.run_keys) for execution in self.executing)
         text = f"{n_runs:,} executing, {self.n_waiting:,} waiting"
         if self.n_waiting and not n_runs:
             return f"{text} for a worker"
-        if any(each.is_compiling for each in self.executing):
+        if any(execution.is_compiling for execution in self.executing):
             return f"{text}; the model is being compiled"
         if self.seconds_left is None:
             return f"{text}; the time left is not known"
         text += f"; about {in_units(max(1, self.seconds_left))} left"
         if self.has_later_rounds:
             text += " in this round"
-        if n_late := sum(len(each.run_keys) for each in self.executing if each.is_late):
+        if n_late := sum(
+            len(execution.run_keys) for execution in self.executing if execution.is_late
+        ):
             noun = "run" if n_late == 1 else "runs"
             text += f", not counting {n_late:,} unusually slow {noun}"
         return text
@@ -108,7 +110,7 @@ class ActivityFiles:
 
     def read(self, experiment: str) -> Activity | None:
         """Return the activity that an experiment's command has last written."""
-        with suppress(FileNotFoundError, msgspec.DecodeError):  # or that of another version
+        with suppress(FileNotFoundError, msgspec.DecodeError):  # or another version wrote it
             content = (self.folder / f"{experiment}.json").read_bytes()
             return msgspec.json.decode(content, type=Activity)
         return None
@@ -118,7 +120,7 @@ class ActivityFiles:
         return self.folder / f"{run_key}.txt"
 
     def runs_with_output(self) -> set[str]:
-        """Return the keys of the runs that have such a file."""
+        """Return the keys of the runs that have an output file."""
         return {path.stem for path in self.folder.glob("*.txt")}
 
     def output(self, run_key: str) -> bytes:
@@ -128,7 +130,7 @@ class ActivityFiles:
         return b""
 
     def add_output(self, run_key: str, printed: NewOutput) -> None:
-        """Keep what a run has printed, in a file of at most twice the limit.
+        """Append a run's new output to its file, which is kept within twice the output limit.
 
         Raises:
             FileWriteError: the workspace cannot be written.
@@ -145,7 +147,7 @@ class ActivityFiles:
             write_whole(path, self.output(run_key))
 
     def ask_for_stack(self, run_key: str, is_executing: Callable[[], bool]) -> str | None:
-        """Return a run's present stack, or None if its command does not answer.
+        """Return a run's current stack, or None if its command does not answer.
 
         Raises:
             FileWriteError: the workspace cannot be written.

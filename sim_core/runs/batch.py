@@ -2,7 +2,7 @@
 
 A *job* is a run with the checkpoint from which it resumes, if it has one. The runs of a user's
 model are simulated one after the other. A model with very short steps, such as the built-in one,
-gains from two further things, neither of which changes a result:
+benefits from two optimizations, neither of which changes a result:
 
 - Replicates of one point *advance together*, in one simulation. If that raises an error, each of
   them is tried again alone from its newest checkpoint, so that only the run with the error fails.
@@ -53,7 +53,7 @@ from quorumlab.sim_core.system.machine.operating_system import peak_rss_mb
 
 @dataclass(frozen=True)
 class RunError:
-    """A run that ended without a result, and why."""
+    """A run that ended without a result, and the reason."""
 
     run_key: str
     message: str
@@ -63,10 +63,17 @@ class RunError:
 
 
 def run_error(run_key: str, error: Exception, evidence: Evidence, seconds: float) -> RunError:
-    """Return the failure of a run. Its message says where the model stood, if it was stopped."""
-    name = "" if isinstance(error, QuorumlabError) else f"{type(error).__name__}: "
-    first, *rest = f"{name}{error}".split("\n", 1)
-    message = "\n".join([first, *filter(None, [evidence.stack]), *rest])
+    """Return the failure of a run. Its message says where the model stood, if it was stopped.
+
+    Args:
+        run_key: The key of the failed run.
+        error: The exception that ended the run.
+        evidence: Diagnostics of the run. Its stack, if any, becomes part of the message.
+        seconds: The run's elapsed time.
+    """
+    type_prefix = "" if isinstance(error, QuorumlabError) else f"{type(error).__name__}: "
+    first_line, *rest = f"{type_prefix}{error}".split("\n", 1)
+    message = "\n".join([first_line, *filter(None, [evidence.stack]), *rest])
     return RunError(run_key, message, "".join(traceback.format_exception(error)), evidence, seconds)
 
 
@@ -93,9 +100,12 @@ def simulate_jobs(
 ) -> Iterator[Segment | RunError | FilePart]:
     """Yield the segments of several runs. A failed run does not stop the others.
 
-    `open_remote` creates an object in another process, for partitioned simulations. `clock` is
-    called at the start, after each step and at the end of each segment. It may raise `Interrupted`.
-    Runs that `watch` has left to other workers are skipped.
+    Args:
+        jobs: The runs, each with the checkpoint to resume from, or None.
+        open_remote: Creates an object in another process, for partitioned simulations.
+        clock: Called at the start, after each step and at the end of each segment. It may raise
+            `Interrupted`.
+        watch: Observes the runs. Runs that it has left to other workers are skipped.
     """
     watch = watch or Watch()
     jobs = [(spec.resolved(), checkpoint) for spec, checkpoint in jobs]
@@ -117,12 +127,12 @@ def simulate_jobs(
         batch = batches.popleft()
         remaining: list[Job] = []
         for spec, checkpoint in batch:
-            newest = checkpoint
+            newest_checkpoint = checkpoint
             if checkpoint is None:
                 for segment in shared.reuse(spec):
-                    newest = segment.checkpoint
+                    newest_checkpoint = segment.checkpoint
                     yield segment
-            remaining.append((spec, newest))
+            remaining.append((spec, newest_checkpoint))
         for part in _batches(remaining):
             yield from advance(part)
 
@@ -139,7 +149,7 @@ def _advance(
     batch: Sequence[Job], shared: SharedSteps, watch: Watch, **options: Any
 ) -> Generator[Segment | RunError | FilePart]:
     """Yield the segments of a batch. If the batch fails, retry its runs one by one."""
-    newest = {spec.run_key: checkpoint for spec, checkpoint in batch}
+    newest_checkpoints = {spec.run_key: checkpoint for spec, checkpoint in batch}
     specs, checkpoints = zip(*batch, strict=True)
     watch.current = runs = WatchedRuns(specs)
     try:
@@ -149,11 +159,11 @@ def _advance(
         ):
             shared.keep(segment)
             if len(batch) > 1:
-                newest[segment.run_key] = segment.checkpoint
+                newest_checkpoints[segment.run_key] = segment.checkpoint
             yield from parts_of(segment)
             yield from in_parts(segment)
             if segment.is_last:
-                del newest[segment.run_key]
+                del newest_checkpoints[segment.run_key]
             del segment  # its checkpoint may be large
     except Interrupted:
         raise
@@ -163,8 +173,10 @@ def _advance(
             yield run_error(specs[0].run_key, error, runs.evidence(), seconds)
             return
         for spec in specs:  # to find the one that fails
-            if spec.run_key in newest:
-                yield from _advance([(spec, newest[spec.run_key])], shared, watch, **options)
+            if spec.run_key in newest_checkpoints:
+                yield from _advance(
+                    [(spec, newest_checkpoints[spec.run_key])], shared, watch, **options
+                )
     finally:
         watch.current = None
 
@@ -218,15 +230,15 @@ def prefix_groups(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
     if not may_share_steps(specs):
         return [[spec] for spec in specs]
     configs = {id(spec.config): spec for spec in specs}  # the runs of a point share one config
-    before = {
+    prefix_settings = {
         key: Branching.of(spec.model).settings_before_change(spec.config).model_dump_json()
         for key, spec in configs.items()
     }
     groups: dict[Hashable, list[RunSpec]] = {}
     for spec in specs:
-        kept = spec.detail, spec.checkpoint_every
-        group = before[id(spec.config)], spec.seed, spec.replicate, kept
-        groups.setdefault(group, []).append(spec)
+        storage_options = spec.detail, spec.checkpoint_every
+        group_key = prefix_settings[id(spec.config)], spec.seed, spec.replicate, storage_options
+        groups.setdefault(group_key, []).append(spec)
     return [sorted(group, key=shared_steps, reverse=True) for group in groups.values()]
 
 
@@ -241,9 +253,11 @@ class SharedSteps:
         for group in prefix_batches(specs):
             kept: list[Segment] = []
             for spec in group:
-                own = shared_steps(spec)
+                prefix_length = shared_steps(spec)
                 others = [other for other in group if other is not spec]
-                self._cuts[spec.run_key] = frozenset(min(own, shared_steps(o)) for o in others)
+                self._cuts[spec.run_key] = frozenset(
+                    min(prefix_length, shared_steps(other)) for other in others
+                )
                 self._kept[spec.run_key] = kept
 
     def cuts(self, spec: RunSpec) -> frozenset[int]:
@@ -264,17 +278,17 @@ class SharedSteps:
     def reuse(self, spec: RunSpec) -> Iterator[Segment]:
         """Yield cached segments, rehashed for this run. A run always simulates its own last segment."""
         head = first_hash(spec.run_key)
-        last = shared_steps(spec)
+        prefix_length = shared_steps(spec)
         for segment in self._kept[spec.run_key]:
-            if segment.next_step > last or segment.next_step == spec.steps:
+            if segment.next_step > prefix_length or segment.next_step == spec.steps:
                 return
-            own = as_steps_of(segment, spec, head)
-            head = own.head
-            yield own
+            reused = as_steps_of(segment, spec, head)
+            head = reused.head
+            yield reused
 
 
 def as_steps_of(segment: Segment, spec: RunSpec, head: bytes) -> Segment:
-    """Return another run's segment as one of this run, whose chain has come to `head`."""
+    """Return a copy of another run's segment for this run, whose hash chain ends at `head`."""
     blocks, head = rehashed(segment, spec.model, head)
     checkpoint = segment.checkpoint and rebind_to_run(segment.checkpoint, spec.run_key, head)
     return replace(
@@ -290,7 +304,7 @@ def as_steps_of(segment: Segment, spec: RunSpec, head: bytes) -> Segment:
 
 
 def rehashed(segment: Segment, model: Model, head: bytes) -> tuple[tuple[Block, ...], bytes]:
-    """Return the blocks and the head that a segment has after another head."""
+    """Return the blocks and the new head of a segment when it is chained onto `head`."""
     first = segment.first_step
     if OwnEntries.of(model).has_series:
         spans = [Span(first, name, decode_values(text)) for name, text in segment.series.items()]

@@ -1,4 +1,4 @@
-"""Bring large checkpoints from a worker into the workspace, part by part. `large_states` explains them.
+"""Transfer large checkpoints from a worker to the workspace, part by part (see `large_states`).
 
 The worker sends a segment as `in_parts` yields it. In the driver, `Arrivals` appends the parts to
 the temporary file that becomes the checkpoint's file when the segment is committed.
@@ -22,7 +22,7 @@ from quorumlab.sim_core.system.machine.files import start_writing_back
 
 @dataclass(frozen=True)
 class CheckpointPart(FilePart):
-    """A part of a large checkpoint. All come in order before their segment, and the last is empty."""
+    """A part of a large checkpoint. Parts arrive in order before their segment; the last is empty."""
 
     step: int
 
@@ -42,18 +42,18 @@ def in_parts(segment: Segment) -> Iterator[CheckpointPart | Segment]:
 
 
 class Arrivals:
-    """The large checkpoints that a batch is receiving. Their files become the checkpoints' own."""
+    """The large checkpoints that a batch is receiving, each in a temporary file."""
 
     def __init__(self, folder: CheckpointFolder) -> None:
         self._folder = folder
         self.begun: dict[str, Begun] = {}
-        """By run key."""
+        """The temporary files, by run key."""
 
     def receive(self, part: CheckpointPart, epoch: int) -> None:
         """Add a part to its run's temporary file.
 
         Raises:
-            FileWriteError: it cannot be written.
+            FileWriteError: the file cannot be written.
         """
         pieces = [LENGTH.pack(len(part.content)), part.content]
         is_first = part.position == 0
@@ -67,7 +67,7 @@ class Arrivals:
                 self._folder.folder.mkdir(parents=True, exist_ok=True)
             with begun.path.open("wb" if is_first else "r+b") as file:  # a new owner may remove it
                 fault_point("checkpoint.write")
-                begin = file.seek(begun.n_bytes)
+                offset = file.seek(begun.n_bytes)
                 for piece in pieces:
                     begun.n_bytes += file.write(piece)
                     begun.digest.update(piece)
@@ -75,11 +75,11 @@ class Arrivals:
                     # If the commit had to flush all parts, an alert would call the ledger slow.
                     os.fsync(file.fileno())
                 else:  # the disk writes while further parts arrive
-                    start_writing_back(file.fileno(), begin)
+                    start_writing_back(file.fileno(), offset)
         except OSError as error:
             raise FileWriteError(place=begun.path, reason=error.strerror) from error
 
     def close(self) -> None:
-        """Remove the files whose segments have not come."""
+        """Remove the files whose segments have not arrived."""
         while self.begun:
             self._folder.remove(self.begun.popitem()[1].path.name)

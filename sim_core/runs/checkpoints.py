@@ -1,35 +1,36 @@
 """The format of checkpoints, and the files that hold them.
 
-A *checkpoint* is all that a run needs to go on after some step: in another process, after a kill,
-or when a later experiment asks for more steps. It is MessagePack, compressed with Zstandard:
+A *checkpoint* holds everything that a run needs to resume after some step: in another process,
+after a kill, or when a later experiment asks for more steps. It is MessagePack, compressed with
+Zstandard:
 
     {schema: 5, run_key: "5f14...", step: 50, head: HASH AFTER STEP 49, arrays: {NAME: ARRAY, ...}}
 
-`step` is the number of steps that are done. The ledger numbers steps from 0, so the last of these 50 is
-step 49. The arrays are the model's state, as raw bytes with a type and a shape. Decoding them executes
-nothing, so the driver can safely read a checkpoint from anywhere. A user's model puts a pickle into one
-array. Only the model's process loads that, and only if the checkpoint has a signature (see
-`signatures`). A state of over 4 MiB of such a model is not in the arrays, but in parts (see
-`large_states`).
+`step` is the number of completed steps. The ledger numbers steps from 0, so the last of these 50 is
+step 49. The arrays are the model's state, as raw bytes with a type and a shape. Decoding them
+executes nothing, so the driver can safely read a checkpoint from anywhere. A user's model puts a
+pickle into one array. Only the model's process loads that pickle, and only if the checkpoint has a
+signature (see `signatures`). If the state of a user's model exceeds 4 MiB, it is stored in parts
+instead of arrays (see `large_states`).
 
-The way of a checkpoint:
+The life cycle of a checkpoint:
 
 1. The worker calls `encode` at the end of a segment, and sends the bytes to the driver.
 2. The driver appends the signature, if the model needs one.
 3. `CheckpointFolder.write` writes a temporary file, flushes it to the disk, and renames it. All
    checkpoints of one transaction share a file, so that they need only one flush.
-4. The ledger commits the segment, with a row that has the file's name, the checkpoint's place in
-   it, and its SHA-256. Only now does the checkpoint count. A kill before this leaves a file without
-   a row, which is removed later (`ledger/retention.py`). The other order could leave a row without
-   a file.
+4. The ledger commits the segment, with a row that has the file's name, the checkpoint's position in
+   the file, and its SHA-256. Only now is the checkpoint valid. A kill before the commit leaves a
+   file without a row, which is removed later (`ledger/retention.py`). The opposite order could
+   leave a row without a file.
 5. The ledger keeps a run's last two checkpoints, and those at which a result or a warm-up ends
    (`ledger/checkpoint_rows.py`).
 6. To resume, the driver checks the SHA-256 (`CheckpointFolder.read`), the signature, and then the
-   schema and the run key (`decode`). After any `CheckpointMismatch` it tries the checkpoint before,
-   and at last starts at step 0 (`tasks/execution/simulate_batch.py`). Such a checkpoint costs time, and
-   no result. The same holds if a user's class cannot be restored from a sound file. But if a user's
-   program fails on the state that it has saved, the run fails with `ModelFailed`
-   (`user_models/run.py`).
+   schema and the run key (`decode`). After any `CheckpointMismatch` it tries the previous
+   checkpoint, and finally starts at step 0 (`tasks/execution/simulate_batch.py`). A bad checkpoint
+   thus costs time, but no result is lost. The same holds if a user's class cannot be restored from
+   an intact file. But if a user's program fails on the state that it has saved, the run fails with
+   `ModelFailed` (`user_models/run.py`).
 
 A file is named after its first run, that run's step, and the epoch of its claim
 (`ledger/claims.py`), as in `KEY-00000050-3.ckpt`. So a command that has lost a run cannot overwrite
@@ -72,19 +73,20 @@ from quorumlab.sim_core.text.messages import shortened, shown
 
 SCHEMA = 5
 NAME = re.compile(r"\.?(?P<key>[0-9a-f]{24})-\d+-(?P<epoch>\d+)\.ckpt(\.tmp)?")
-"""File names in a folder of checkpoints, temporary ones too."""
+"""File names in a folder of checkpoints, including temporary files."""
 COMPRESSED = zstandard.FRAME_HEADER
 """First bytes of a compressed checkpoint."""
 COMPRESSION_LEVEL = 1
-"""Higher levels take longer and save nothing, because what this level leaves of a state is noise."""
+"""Higher levels take longer and save nothing, because the data left by this level is noise."""
 MAX_COMPRESSED = 1 << 30
-"""Largest checkpoint that is compressed, in bytes. It limits the memory that a small file can ask for.
+"""Largest checkpoint that is compressed, in bytes.
 
-A larger checkpoint is stored as it is. The limit on the state of a user's model is another one, although
-it is 1 GiB too: `MAX_BYTES` in `user_models/model_process/checkpoints/state_file.py`.
+It limits the memory that a small file can request. A larger checkpoint is stored uncompressed. The
+state of a user's model has a separate limit, which is also 1 GiB: `MAX_BYTES` in
+`user_models/model_process/checkpoints/state_file.py`.
 """
 HEADERS = 1 << 14
-"""Bytes of a checkpoint besides its arrays, at most."""
+"""The maximum size of a checkpoint without its arrays, in bytes."""
 ENCODER = msgspec.msgpack.Encoder()
 
 
@@ -143,22 +145,28 @@ def decode(
 ) -> Checkpoint:
     """Return the checkpoint of the run with this key.
 
+    Args:
+        content: The encoded checkpoint.
+        run_key: The key of the run to which the checkpoint must belong.
+        model: The model, which checks the decoded state.
+        source: The origin of the bytes, for error messages.
+
     Raises:
         CheckpointMismatch: the bytes are damaged, of another schema, or of another run.
     """
     try:
-        found = msgspec.msgpack.decode(_expand(content), type=_Content)
-        if found.schema != SCHEMA:
-            raise CheckpointMismatch(path=source, expected=f"schema {SCHEMA}", found=found.schema)
-        if found.run_key != run_key:
+        decoded = msgspec.msgpack.decode(_expand(content), type=_Content)
+        if decoded.schema != SCHEMA:
+            raise CheckpointMismatch(path=source, expected=f"schema {SCHEMA}", found=decoded.schema)
+        if decoded.run_key != run_key:
             raise CheckpointMismatch(
-                path=source, expected=f"run {run_key}", found=shortened(found.run_key)
+                path=source, expected=f"run {run_key}", found=shortened(decoded.run_key)
             )
-        state = {name: _unpack(part) for name, part in found.arrays.items()}
+        state = {name: _unpack(packed) for name, packed in decoded.arrays.items()}
         if isinstance(content, LargeCheckpoint):
             state = LargeState(state, content.parts)
-        Checkpointing.of(model).check_state(state, found.step)
-        return Checkpoint(run_key, found.step, found.head, state)
+        Checkpointing.of(model).check_state(state, decoded.step)
+        return Checkpoint(run_key, decoded.step, decoded.head, state)
     except UNREADABLE as error:
         raise CheckpointMismatch(
             path=source,
@@ -176,11 +184,11 @@ def next_step(content: bytes) -> int:
 
 
 def rebind_to_run(content: bytes, run_key: str, head: bytes) -> bytes:
-    """Return an unsigned checkpoint as that of another run, which has the same state at this step."""
-    found = msgspec.msgpack.decode(_expand(content), type=_Content)
-    found.run_key = run_key
-    found.head = head
-    return _encoded(found)
+    """Return an unsigned checkpoint, reassigned to another run with the same state at this step."""
+    decoded = msgspec.msgpack.decode(_expand(content), type=_Content)
+    decoded.run_key = run_key
+    decoded.head = head
+    return _encoded(decoded)
 
 
 UNREADABLE = (
@@ -211,19 +219,19 @@ def _pack(array: NDArray[Any]) -> PackedArray:
     return PackedArray(array.dtype.str, list(array.shape), np.ascontiguousarray(array).data)
 
 
-def _unpack(part: PackedArray) -> NDArray[Any]:
+def _unpack(packed: PackedArray) -> NDArray[Any]:
     """Return a stored array. Its type and size are checked, because it may be damaged or forged."""
-    if part.dtype not in ALLOWED_DTYPES:
-        raise ValueError(f"array of type {part.dtype!r}")
-    n_bytes = math.prod(part.shape) * np.dtype(part.dtype).itemsize
-    if min(part.shape, default=0) < 0 or len(part.data) != n_bytes:
-        raise ValueError(f"{len(part.data)} bytes for an array of shape {part.shape}")
-    return np.frombuffer(part.data, dtype=part.dtype).reshape(part.shape).copy()
+    if packed.dtype not in ALLOWED_DTYPES:
+        raise ValueError(f"array of type {packed.dtype!r}")
+    n_bytes = math.prod(packed.shape) * np.dtype(packed.dtype).itemsize
+    if min(packed.shape, default=0) < 0 or len(packed.data) != n_bytes:
+        raise ValueError(f"{len(packed.data)} bytes for an array of shape {packed.shape}")
+    return np.frombuffer(packed.data, dtype=packed.dtype).reshape(packed.shape).copy()
 
 
 @dataclass(frozen=True)
 class Stored:
-    """Where a checkpoint is, and its checksum, as the ledger keeps them."""
+    """The location and checksum of a checkpoint, as stored in the ledger."""
 
     name: str
     """The name of its file, which may hold the checkpoints of other runs too."""
@@ -248,7 +256,7 @@ class CheckpointFolder:
     folder: Path
 
     def temporary(self, run_key: str, step: int, epoch: int) -> Path:
-        """Return where a file is written. If it stays there, it is garbage once its epoch is over."""
+        """Return a temporary file's path. A leftover file is garbage once its epoch is over."""
         return self.folder / f".{_name(run_key, step, epoch)}.tmp"
 
     def write(
@@ -262,8 +270,16 @@ class CheckpointFolder:
     ) -> list[Stored]:
         """Write checkpoints into a file, and return when they would survive a loss of power.
 
-        A reader sees all of the file or nothing. It is named after the first run, its step and epoch: two
-        owners of a run never write the same file. With `begun`, the only checkpoint completes that file.
+        A reader sees the whole file or nothing. The file is named after the first run, its step and
+        its epoch, so two owners of a run never write the same file.
+
+        Args:
+            contents: The encoded checkpoints.
+            run_key: The key of the first checkpoint's run.
+            step: The step of the first checkpoint.
+            epoch: The epoch of the claim on that run.
+            begun: A temporary file with the parts of a large checkpoint. If it is given, `contents`
+                must be a single checkpoint, which completes the file.
 
         Raises:
             FileWriteError: the disk is full or broken, or the folder cannot be created.
@@ -300,27 +316,29 @@ class CheckpointFolder:
         """Return a checkpoint's bytes. The parts of a large one are checked, but stay in the file.
 
         Raises:
-            CheckpointMismatch: the file is gone or is not what was written.
+            CheckpointMismatch: the file is missing or has changed since it was written.
         """
         path = self._path(stored.name)
         try:
             with path.open("rb") as file:
                 if file.read(len(MAGIC)) == MAGIC:
-                    content, found = _read_large(file, path)
+                    content, actual_sha256 = _read_large(file, path)
                 else:
                     file.seek(stored.first_byte)
                     content = file.read(stored.n_bytes)
-                    found = hashlib.sha256(content).hexdigest()
+                    actual_sha256 = hashlib.sha256(content).hexdigest()
         except OSError as error:
             raise CheckpointMismatch(
                 path=path, expected=f"{stored.n_bytes} bytes", found=error.strerror
             ) from error
-        if found != stored.sha256:
-            raise CheckpointMismatch(path=path, expected=f"SHA-256 {stored.sha256}", found=found)
+        if actual_sha256 != stored.sha256:
+            raise CheckpointMismatch(
+                path=path, expected=f"SHA-256 {stored.sha256}", found=actual_sha256
+            )
         return content
 
     def names(self) -> list[str]:
-        """Return the names of all files, temporary ones too."""
+        """Return the names of all files, including temporary files."""
         return sorted(path.name for path in self.folder.iterdir()) if self.folder.is_dir() else []
 
     def remove(self, name: str) -> None:

@@ -1,8 +1,8 @@
 """Set values in composed settings, together with the values that are derived from them.
 
 Hydra resolves an interpolation such as `${parameters.out}` once, when it composes. Designs, draws,
-searches and calibrations set values after that, partly in workers and in later commands. So
-settings keep their `interpolations`, and all four go through `with_values`.
+searches and calibrations set values after that, partly in workers and in later commands. Settings
+therefore keep their `interpolations`, and these four features all use `with_values`.
 
 This module resolves the interpolations itself. OmegaConf would take longer than a quick run, and its
 resolvers would let stored text read the environment. A property test compares the two.
@@ -34,7 +34,7 @@ LETTER = r"""[^\s${}():,'"\\]"""
 PLAIN = re.compile(rf"(?<!\\)\$\{{\s*(\.*)({LETTER}+)\s*\}}")
 """`${a.b}` or `${..b}`."""
 ANY = re.compile(rf"""\$\{{\s*(?:oc\.[\w.]+\s*:\s*['"]?)?(\.*)({LETTER}*)(?=\s*['"]?\s*[,}}$])""")
-"""Also the key that a resolver such as `oc.select` is given, and the section `a` of `${a.${b}}`."""
+"""Also matches the key passed to a resolver such as `oc.select`, and section `a` of `${a.${b}}`."""
 
 
 def with_values(settings: Mapping[str, Any], given: Mapping[str, Any]) -> Values:
@@ -53,54 +53,54 @@ def with_values(settings: Mapping[str, Any], given: Mapping[str, Any]) -> Values
     for key, value in given.items():
         if part_at(values, key) is not ABSENT:
             _put(values, key, value)
-    if not (kept := settings.get(INTERPOLATIONS)):
+    if not (recorded := settings.get(INTERPOLATIONS)):
         return values
-    texts = {k: text for k, text in kept["texts"].items() if not is_within(k, given)}
-    return with_derived(values | {INTERPOLATIONS: kept | {"texts": texts}}, given)
+    texts = {key: text for key, text in recorded["texts"].items() if not is_within(key, given)}
+    return with_derived(values | {INTERPOLATIONS: recorded | {"texts": texts}}, given)
 
 
 def with_derived(settings: Values, changed: Iterable[str]) -> Values:
-    """Return settings in which all that follows the changed keys is resolved again.
+    """Return settings in which all values that depend on the changed keys are resolved again.
 
     Raises:
         ConfigurationError: an interpolation refers to a key that does not exist.
     """
-    if not (kept := settings.get(INTERPOLATIONS)):
+    if not (recorded := settings.get(INTERPOLATIONS)):
         return settings
     known = dict(settings)
-    for key, value in sorted(kept["context"].items()):
+    for key, value in sorted(recorded["context"].items()):
         _put(known, key, value)
-    _resolve(known, following(kept["texts"], changed))
-    context = {key: part_at(known, key) for key in kept["context"]}
-    return {key: known[key] for key in settings} | {INTERPOLATIONS: kept | {"context": context}}
+    _resolve(known, following(recorded["texts"], changed))
+    context = {key: part_at(known, key) for key in recorded["context"]}
+    return {key: known[key] for key in settings} | {INTERPOLATIONS: recorded | {"context": context}}
 
 
 def _resolve(known: Values, texts: Mapping[str, str]) -> None:
-    """Resolve each text after those that it reads, so that no formula meets an outdated value.
+    """Resolve each string after its dependencies, so that no formula reads an outdated value.
 
-    Only a value says which key `${a.${b}}` reads, so this is repeated until nothing changes.
+    The key that `${a.${b}}` reads depends on a value, so resolving repeats until nothing changes.
     """
-    found: Values = {}
+    resolved: Values = {}
     for _ in texts:
-        before = repr(found)  # 1 is not 1.0 within a text
+        before = repr(resolved)  # 1 and 1.0 differ within a string
         for key in _in_order(tuple(texts.items())):
             try:
-                found[key] = _value_of(key, texts[key], known)
+                resolved[key] = _value_of(key, texts[key], known)
             except FormulaError as error:
                 raise ConfigurationError(str(error), key=key) from error
-            if found[key] is not ABSENT:
-                _put(known, key, copied(found[key]))
-        if repr(found) == before:
+            if resolved[key] is not ABSENT:
+                _put(known, key, copied(resolved[key]))
+        if repr(resolved) == before:
             break
-    for key in (key for key, value in found.items() if value is ABSENT):
-        inner = (_target(key, *each) for each in PLAIN.findall(texts[key]))
-        values = ", ".join(f"{name}={part_at(known, name)}" for name in inner)
+    for key in (key for key, value in resolved.items() if value is ABSENT):
+        source_keys = (_target(key, *reference) for reference in PLAIN.findall(texts[key]))
+        values = ", ".join(f"{name}={part_at(known, name)}" for name in source_keys)
         raise ConfigurationError(f"{texts[key]} has no value for {values}. Add one", key=key)
 
 
 @lru_cache(maxsize=256)
 def _in_order(texts: tuple[tuple[str, str], ...]) -> list[str]:
-    """Return the keys, each after those that it follows. A key has more followers than any of them."""
+    """Return the keys in dependency order. A key has more dependents than any of its dependents."""
     return sorted(dict(texts), key=lambda key: -len(_following(texts, frozenset([key]))))
 
 
@@ -108,54 +108,63 @@ def _value_of(key: str, text: str, known: Values) -> Any:
     if START.search(text):
         return _with_formulas(key, text, known)
     for _ in range(text.count("${")):
-        if not (found := PLAIN.search(text)):
+        if not (match := PLAIN.search(text)):
             return ABSENT
-        value = part_at(known, _target(key, *found.groups()))
-        if value is ABSENT or found[0] == text:
+        value = part_at(known, _target(key, *match.groups()))
+        if value is ABSENT or match[0] == text:
             return value
-        text = f"{text[: found.start()]}{value}{text[found.end() :]}"
+        text = f"{text[: match.start()]}{value}{text[match.end() :]}"
     return text
 
 
 def _with_formulas(key: str, text: str, known: Values) -> Any:
-    """Return the value of a text that has a `${calc:...}` at some depth."""
+    """Return the value of a string that has a `${calc:...}` at some depth."""
     results = {}
-    for each in interpolations(text):
-        calculation = calculation_in(each)
+    for interpolation in interpolations(text):
+        calculation = calculation_in(interpolation)
         if calculation is None:
-            name = _value_of(key, each[2:-1], known)
-            results[each] = name if name is ABSENT else _value_of(key, f"${{{name}}}", known)
+            name = _value_of(key, interpolation[2:-1], known)
+            results[interpolation] = (
+                name if name is ABSENT else _value_of(key, f"${{{name}}}", known)
+            )
             continue
         values = [_value_of(key, reference, known) for reference in calculation.references]
         is_known = all(value is not ABSENT for value in values)
-        results[each] = calculated(calculation.formula, *values) if is_known else ABSENT
+        results[interpolation] = calculated(calculation.formula, *values) if is_known else ABSENT
     if any(value is ABSENT for value in results.values()):
         return ABSENT
     return (
-        results[text] if text in results else with_interpolations(text, lambda x: str(results[x]))
+        results[text]
+        if text in results
+        else with_interpolations(text, lambda interpolation: str(results[interpolation]))
     )
 
 
 def is_plain(text: str) -> bool:
-    """Return whether a text only refers to keys and computes. Resolvers are code, which only Hydra calls.
+    """Return whether a string has only references and formulas, and no resolver.
+
+    Resolvers are code, which only Hydra calls.
 
     >>> is_plain("data/${files.${city}}.csv"), is_plain("${oc.select:city,Bern}")
     (True, False)
     """
-    for each in interpolations(text):
-        inside = each[2:-1]
-        own = with_interpolations(inside, lambda _: "key")
-        if not (is_plain(inside) and (START.match(each) or PLAIN.fullmatch(f"${{{own}}}"))):
+    for interpolation in interpolations(text):
+        inside = interpolation[2:-1]
+        flattened = with_interpolations(inside, lambda _: "key")
+        if not (
+            is_plain(inside)
+            and (START.match(interpolation) or PLAIN.fullmatch(f"${{{flattened}}}"))
+        ):
             return False
     return "${" not in with_interpolations(text, lambda _: "")
 
 
 def only_following(kept: Mapping[str, Any], keys: Collection[str]) -> Values:
-    """Return what settings must keep of their `interpolations`, if only these keys are still to be set."""
-    others = {k: text for k, text in kept.get("texts", {}).items() if k not in keys}
+    """Return the part of `interpolations` that is needed if only `keys` remain to be set."""
+    others = {key: text for key, text in kept.get("texts", {}).items() if key not in keys}
     if not (texts := following(others, keys)):
         return {}
-    used = set(texts).union(*(sources_in(*each) for each in texts.items()))
+    used = set(texts).union(*(sources_in(*entry) for entry in texts.items()))
     context = {key: value for key, value in kept["context"].items() if key in used}
     return {"texts": texts, "context": context}
 
@@ -169,14 +178,14 @@ def following(texts: Mapping[str, str], keys: Iterable[str]) -> dict[str, str]:
     return _following(tuple(texts.items()), frozenset(keys))
 
 
-@lru_cache(maxsize=256)  # every run of a point asks
+@lru_cache(maxsize=256)  # called for every run of a point
 def _following(texts: tuple[tuple[str, str], ...], keys: frozenset[str]) -> dict[str, str]:
-    found = {key: text for key, text in texts if overlap(sources_in(key, text), keys)}
-    return found if found.keys() <= keys else _following(texts, keys.union(found))
+    dependents = {key: text for key, text in texts if overlap(sources_in(key, text), keys)}
+    return dependents if dependents.keys() <= keys else _following(texts, keys.union(dependents))
 
 
 def sources_in(key: str, text: str) -> set[str]:
-    """Return the keys and sections that the interpolations in a key's text read. "" is any.
+    """Return the keys and sections that a key's interpolations read. "" stands for any key.
 
     >>> sorted(sources_in("a.b", "${.c}/${rates.${city}}/${oc.select:d[0],1}"))
     ['a.c', 'city', 'd.0', 'rates']
@@ -185,18 +194,20 @@ def sources_in(key: str, text: str) -> set[str]:
 
 
 def _target(key: str, dots: str, path: str) -> str:
-    above = key.split(".")[: -len(dots)] if dots else []
-    return ".".join([*above, *re.findall(r"[^.\[\]]+", path)])
+    parent_path = key.split(".")[: -len(dots)] if dots else []
+    return ".".join([*parent_path, *re.findall(r"[^.\[\]]+", path)])
 
 
 def is_within(key: str, sections: Iterable[str]) -> bool:
-    """Return whether a dotted key is one of these, or lies below one."""
+    """Return whether a dotted key is one of `sections`, or lies below one of them."""
     return any(not section or f"{key}.".startswith(f"{section}.") for section in sections)
 
 
 def overlap(some: Collection[str], others: Collection[str]) -> bool:
     """Return whether two sets of keys and sections have a value in common."""
-    return any(is_within(k, others) for k in some) or any(is_within(k, some) for k in others)
+    return any(is_within(key, others) for key in some) or any(
+        is_within(key, some) for key in others
+    )
 
 
 def part_at(values: Any, key: str) -> Any:
@@ -212,7 +223,7 @@ def part_at(values: Any, key: str) -> Any:
 
 
 def _put(values: Values, key: str, value: Any) -> None:
-    """Set a value. The sections on its way are copied, since other settings share them."""
+    """Set a value. The sections on its path are copied, since other settings share them."""
     values.update(_replaced(values, key.split("."), value))
 
 
@@ -221,5 +232,8 @@ def _replaced(section: Any, path: list[str], value: Any) -> Any:
         return value
     name, *rest = path
     if isinstance(section, list | tuple):
-        return [_replaced(v, rest, value) if str(n) == name else v for n, v in enumerate(section)]
+        return [
+            _replaced(item, rest, value) if str(index) == name else item
+            for index, item in enumerate(section)
+        ]
     return {**section, name: _replaced(section.get(name, {}), rest, value)}

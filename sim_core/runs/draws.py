@@ -1,6 +1,6 @@
 """The values that replicates draw for uncertain inputs. They are the same at every point.
 
-The draws are independent, and not a Sobol' sequence, so that intervals over them hold.
+The draws are independent, and not a Sobol' sequence, so that intervals over them are valid.
 """
 
 from __future__ import annotations
@@ -25,14 +25,17 @@ from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, simila
 Drawn = Mapping[str, Any]
 """The values of one draw, by their dotted keys."""
 DRAWN = "uncertainty"
-"""Key of a run's draw among its stored settings. It is the last one."""
+"""The key of a run's draw in its stored settings. It is the last key."""
 CHECKED_KEYS = frozenset(f"{INTERVENTION}.{key}" for key in (CHANGE_STEP, APPLY))
-"""They have rules, although the rest of their section takes any values."""
+"""Keys that are validated, although the rest of their section accepts any values."""
 Settings = TypeVar("Settings", bound=ModelSettings)
 
 
 def draws_of(settings: UncertaintyConfig, seed: int, n_replicates: int) -> Sequence[Drawn]:
-    """Return the draw of each replicate; none without uncertain inputs. More replicates extend them."""
+    """Return the draw of each replicate, or no draws if there are no uncertain inputs.
+
+    Adding replicates does not change the earlier draws.
+    """
     if not settings.is_set:
         return ()
     return _draws(settings.model_dump_json(), seed, n_replicates)
@@ -41,43 +44,43 @@ def draws_of(settings: UncertaintyConfig, seed: int, n_replicates: int) -> Seque
 @lru_cache(maxsize=1)  # a command plans several times
 def _draws(settings_json: str, seed: int, n_replicates: int) -> Sequence[Drawn]:
     settings = UncertaintyConfig.model_validate_json(settings_json)
-    n = -(-n_replicates // settings.seeds)
+    n_draws = -(-n_replicates // settings.seeds)
     columns = {
-        key: values_at(factor, stream_of(seed, key).random(n).tolist())
+        key: values_at(factor, stream_of(seed, key).random(n_draws).tolist())
         for key, factor in settings.factors.items()
     }
     if table := settings.columns():
-        rows = _row_order(len(next(iter(table.values()))), n, seed)
+        rows = _row_order(len(next(iter(table.values()))), n_draws, seed)
         columns |= {key: [values[row] for row in rows] for key, values in table.items()}
     draws = [dict(zip(columns, row, strict=True)) for row in zip(*columns.values(), strict=True)]
     return tuple(draws[replicate // settings.seeds] for replicate in range(n_replicates))
 
 
 def stream_of(seed: int, purpose: str) -> np.random.Generator:
-    """Return a generator for one purpose. A new input then leaves the draws of the others alone."""
+    """Return a generator for one purpose, so that a new input does not change the other draws."""
     digest = hashlib.sha256(f"draws:{seed}:{purpose}".encode()).digest()
     return np.random.default_rng(int.from_bytes(digest[:16], "little"))
 
 
-def _row_order(n_rows: int, n: int, seed: int) -> list[int]:
-    """Return `n` numbers of rows. Each is used before any is repeated."""
+def _row_order(n_rows: int, n_draws: int, seed: int) -> list[int]:
+    """Return `n_draws` row numbers. Each row is used before any row is repeated."""
     stream = stream_of(seed, "rows of the table")
-    rounds = [np.argsort(stream.random(n_rows)) for _ in range(max(1, -(-n // n_rows)))]
-    return list(np.concatenate(rounds)[:n].tolist())
+    rounds = [np.argsort(stream.random(n_rows)) for _ in range(max(1, -(-n_draws // n_rows)))]
+    return list(np.concatenate(rounds)[:n_draws].tolist())
 
 
 def with_draw(settings: Settings, drawn: Drawn) -> Settings:
-    """Return settings with the values of a draw. Keys that they do not have are left out.
+    """Return settings with the values of a draw. Keys that the settings lack are ignored.
 
     Raises:
         ConfigurationError: the settings forbid a value.
     """
     if _are_free(settings, drawn) and not settings.interpolations:
-        tops = {key.partition(".")[0] for key in drawn}
-        parts = {top: copied(getattr(settings, top)) for top in tops}
-        return settings.model_copy(update=with_values(parts, drawn))
-    parts = with_values(settings.model_dump(), drawn)
-    return validated(type(settings), parts | {INTERPOLATIONS: {}})
+        section_names = {key.partition(".")[0] for key in drawn}
+        sections = {name: copied(getattr(settings, name)) for name in section_names}
+        return settings.model_copy(update=with_values(sections, drawn))
+    sections = with_values(settings.model_dump(), drawn)
+    return validated(type(settings), sections | {INTERPOLATIONS: {}})
 
 
 def _are_free(settings: ModelSettings, drawn: Drawn) -> bool:
@@ -85,8 +88,10 @@ def _are_free(settings: ModelSettings, drawn: Drawn) -> bool:
     if not CHECKED_KEYS.isdisjoint(drawn):
         return False
     fields = type(settings).model_fields
-    tops = (fields.get(key.partition(".")[0]) for key in drawn)
-    return all(field is not None and field.annotation == dict[str, JsonValue] for field in tops)
+    section_fields = (fields.get(key.partition(".")[0]) for key in drawn)
+    return all(
+        field is not None and field.annotation == dict[str, JsonValue] for field in section_fields
+    )
 
 
 def stored_setting(stored: Mapping[str, Any], key: str) -> Any:
@@ -100,30 +105,38 @@ def stored_setting(stored: Mapping[str, Any], key: str) -> Any:
 def check_draws(
     draws: Sequence[Drawn], configs: Sequence[ModelSettings], labels: Sequence[str], place: str
 ) -> None:
-    """Check that the points have the keys, do not differ in them, and allow the values.
+    """Check that the points have the drawn keys, do not differ in them, and allow the values.
+
+    Args:
+        draws: The draw of each replicate.
+        configs: The settings of each point.
+        labels: The label of each point.
+        place: The section that defines the draws, for error messages.
 
     Raises:
-        ConfigurationError: naming the key, or the draw and its values. `place` is their section.
+        ConfigurationError: a check fails. The message names the key, or the draw and its values.
     """
     points = [config.model_dump(mode="json") for config in configs]
     for key in draws[0]:
-        given = [value for point in points if (value := part_at(point, key)) is not ABSENT]
-        if not given:
-            above, _, last = key.rpartition(".")
-            known = part_at(points[0], above) if above else points[0]
-            near = similar_names(last, known if isinstance(known, dict) else (), most=3)
-            hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."
+        point_values = [value for point in points if (value := part_at(point, key)) is not ABSENT]
+        if not point_values:
+            parent_key, _, leaf_name = key.rpartition(".")
+            section = part_at(points[0], parent_key) if parent_key else points[0]
+            similar = similar_names(leaf_name, section if isinstance(section, dict) else (), most=3)
+            hint = (
+                did_you_mean([f"{parent_key}.{name}".lstrip(".") for name in similar], "; ") or "."
+            )
             raise ConfigurationError(
                 f"no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job",
                 key=place,
             )
-        if any(value != given[0] for value in given):
+        if any(value != point_values[0] for value in point_values):
             raise ConfigurationError(
                 f"{key} is drawn, but the points also differ in this setting. Either draw it or "
                 "sweep it",
                 key=place,
             )
-        _expect_drawable(key, given[0], configs[0], place)
+        _expect_drawable(key, point_values[0], configs[0], place)
     distinct = list({id(drawn): drawn for drawn in draws}.values())
     for config, label in zip(configs, labels, strict=True):
         is_free = _are_free(config, draws[0]) and not config.interpolations

@@ -33,7 +33,7 @@ from quorumlab.sim_core.text.messages import shortened, shown
 START = re.compile(r"\$\{\s*calc\s*:")
 BRACE = re.compile(r"(?<!\\)\$\{|\}")
 RESOLVER = "quorumlab.calc"
-"""The name under which OmegaConf knows `calculated`. Other programs may have a `calc` of their own."""
+"""The name of `calculated` in OmegaConf. Other programs may register their own `calc`."""
 FOR_ARITHMETIC = "To compute a number, write ${calc:FORMULA}, as in ${calc:1 - ${parameters.share}}"
 NEEDS_QUOTES = (
     "In a file, a formula with parentheses, commas or comparisons needs quotes, "
@@ -51,11 +51,11 @@ class Calculation(NamedTuple):
 def with_interpolations(text: str, replacement: Callable[[str], str]) -> str:
     """Return a string in which each outermost `${...}` is replaced."""
     pieces = []
-    done = 0
+    position = 0
     for start, end in _spans(text):
-        pieces += [text[done:start], replacement(text[start:end])]
-        done = end
-    return "".join([*pieces, text[done:]])
+        pieces += [text[position:start], replacement(text[start:end])]
+        position = end
+    return "".join([*pieces, text[position:]])
 
 
 def interpolations(text: str) -> list[str]:
@@ -88,7 +88,7 @@ def calculation_in(interpolation: str) -> Calculation | None:
     if len(body) > 1 and body[0] == body[-1] and body[0] in "'\"":
         body = body[1:-1]
     references = interpolations(body)
-    names = [str(place) for place in range(len(references))]
+    names = [str(index) for index in range(len(references))]
     operands = iter(names)
     formula = with_interpolations(body, lambda _: f"`{next(operands)}`")
     try:
@@ -97,7 +97,7 @@ def calculation_in(interpolation: str) -> Calculation | None:
         unknown = [name for name in parse_formula(formula).operands if name not in names]
     except FormulaError as error:
         reason = (
-            re.sub(r"`(\d+)`", lambda found: references[int(found[1])], str(error))
+            re.sub(r"`(\d+)`", lambda match: references[int(match[1])], str(error))
             if references
             else error
         )
@@ -122,12 +122,12 @@ def calculated(formula: str, *values: Any) -> Number:
     try:
         return parse_formula(formula).evaluate(lambda name: values[int(name)] + 0)
     except Undefined as error:
-        filled = re.sub(r"`(\d+)`", lambda found: str(values[int(found[1])]), formula)
+        filled = re.sub(r"`(\d+)`", lambda match: str(values[int(match[1])]), formula)
         raise FormulaError(f"{shortened(filled)} has no value: {error}") from error
 
 
 def is_arithmetic(text: str) -> bool:
-    """Return whether a string is an operation on numbers, as an interpolation without `calc` leaves it.
+    """Return whether a string is arithmetic on numbers, as left by an interpolation without `calc`.
 
     >>> [is_arithmetic(text) for text in ("1-0.4", "sqrt(2)", "-3", "1e-5", "a-1")]
     [True, True, False, False, False]
@@ -150,10 +150,10 @@ def for_omegaconf(text: str) -> str:
     """
 
     def rewritten(interpolation: str) -> str:
-        found = calculation_in(interpolation)
-        if found is None:
+        calculation = calculation_in(interpolation)
+        if calculation is None:
             return f"${{{for_omegaconf(interpolation[2:-1])}}}"
-        arguments = [f"'{found.formula}'", *map(for_omegaconf, found.references)]
+        arguments = [f"'{calculation.formula}'", *map(for_omegaconf, calculation.references)]
         return f"${{{RESOLVER}:{','.join(arguments)}}}"
 
     return with_interpolations(text, rewritten) if START.search(text) else text

@@ -1,8 +1,8 @@
 """The hash chain of a run: a fingerprint of all its steps, which can be extended step by step.
 
-Each step gets a *block*, whose hash covers what the step has recorded and the hash of the step
-before. The hash of the last step is the *head*. The chain starts from the run key, so the head also
-covers the settings and the seed:
+Each step gets a *block*, whose hash covers the step's records and the hash of the previous step.
+The hash of the last step is the *head*. The chain starts from the run key, so the head also covers
+the settings and the seed:
 
     hash(-1)     = SHA-256(run key as 32 bytes)
     digest(kind) = SHA-256(kind name in ASCII || number of entries as uint32 || records)
@@ -14,11 +14,11 @@ values of its metrics (see `series_chain`). docs/reference/ledger.md has the exa
 The worker computes the hashes, and the ledger stores them with the rows. `ledger/verify.py`
 computes them again from the database alone, which shows whether stored rows have changed, and
 where. If a run is simulated again and gets the same head, all its steps were the same. The chain
-has no secret, so it shows damage, but not a forgery by someone who computes all hashes anew.
+has no secret, so it detects damage, but not a forgery by someone who recomputes all hashes.
 
-One hash over all rows at the end would not do. A checkpoint holds only the head, and that is enough
-to go on with the chain. The head after 100 steps is also the same whether the run stops there or
-later:
+A single hash over all rows at the end would not be enough. A checkpoint holds only the head, which
+suffices to continue the chain. The head after 100 steps is also the same whether the run stops
+there or later:
 
 >>> start, digests = first_hash("ab" * 32), [b"step 0", b"step 1", b"step 2"]
 >>> at_once = chain_blocks(start, 0, digests)

@@ -24,8 +24,8 @@ To resume from it:
    On the driver's host they are read from the file (`StoredParts`). A node of a cluster gets them
    through `tasks/execution/ray_relay.py`.
 3. The worker writes the plain file again (`expand`), and the model's process loads it. The parts
-   are hashed once more on this way, because the file could have changed since its signature was
-   verified.
+   are hashed once more while they are read, because the file could have changed since its signature
+   was verified.
 
 `LargeCheckpoint` is a `bytes` and `LargeState` a `dict`, so code that only passes a checkpoint on
 need not know which kind it has.
@@ -56,7 +56,7 @@ SAMPLE_BYTES = 2**14
 LEVEL = 1
 QUICK_LEVEL = -20
 NOISE = 0.75
-"""A part whose sample keeps this share of its size is only searched for long repetitions."""
+"""A part whose sample compresses to more than this fraction is only searched for long repeats."""
 Parts = Iterable[bytes]
 """Zstandard frames, each of `PART_BYTES` at most when it is expanded."""
 
@@ -79,10 +79,10 @@ class LargeCheckpoint(bytes):
     @classmethod
     def of(cls, content: bytes, parts: Parts, parts_sha256: str = "") -> LargeCheckpoint:
         """Return a checkpoint with its parts."""
-        made = cls(content)
-        made.parts = parts
-        made.parts_sha256 = parts_sha256
-        return made
+        checkpoint = cls(content)
+        checkpoint.parts = parts
+        checkpoint.parts_sha256 = parts_sha256
+        return checkpoint
 
 
 class TakenFile:
@@ -95,7 +95,7 @@ class TakenFile:
 
     def __iter__(self) -> Iterator[bytes]:
         """Yield the parts."""
-        usual, quick = (zstandard.ZstdCompressor(level=each) for each in (LEVEL, QUICK_LEVEL))
+        usual, quick = (zstandard.ZstdCompressor(level=level) for level in (LEVEL, QUICK_LEVEL))
         position = 0
         while piece := read_at(self._descriptor, PART_BYTES, position):
             position += len(piece)
@@ -111,7 +111,7 @@ class StoredParts:
     sha256: str
 
     def __iter__(self) -> Iterator[bytes]:
-        """Yield the parts. Load none of them before the iteration has ended, when their hash is checked.
+        """Yield the parts. Their hash is checked at the end, so load none of them before then.
 
         Raises:
             CheckpointMismatch: the file is no longer the one whose signature was checked.
@@ -122,14 +122,14 @@ class StoredParts:
             with self.path.open("rb") as file:
                 yield from read_parts(file, digest.update)
         except OSError as error:
-            found = error.strerror
-            raise CheckpointMismatch(path=self.path, expected=expected, found=found) from error
+            reason = error.strerror
+            raise CheckpointMismatch(path=self.path, expected=expected, found=reason) from error
         if digest.hexdigest() != self.sha256:
             raise CheckpointMismatch(path=self.path, expected=expected, found=digest.hexdigest())
 
 
 def read_parts(file: IO[bytes], add_to_hash: Callable[[bytes], None]) -> Iterator[bytes]:
-    """Yield the parts at the start of a file. They may end early if it is damaged, as the hash shows."""
+    """Yield the parts at the start of a file. A damaged file may end early, which the hash reveals."""
     add_to_hash(file.read(len(MAGIC)))
     while len(header := file.read(LENGTH.size)) == LENGTH.size:
         add_to_hash(header)
@@ -142,7 +142,7 @@ def read_parts(file: IO[bytes], add_to_hash: Callable[[bytes], None]) -> Iterato
 
 
 def expand(parts: Parts, path: Path) -> None:
-    """Write the plain file that parts were made of. The caller removes it, also after an error.
+    """Restore the plain file from its parts. The caller removes the file, even after an error.
 
     Raises:
         CheckpointMismatch: the parts are damaged.

@@ -1,4 +1,4 @@
-"""Tell by its name whether an intervention sets what a parameter has set before."""
+"""Detect by name whether an intervention overwrites the value of a parameter."""
 
 from __future__ import annotations
 
@@ -33,11 +33,13 @@ def overwritten_by(settings: Mapping[str, Any], parameter: str) -> str | None:
     if not section or part_at(settings, f"parameters.{parameter}") is ABSENT:
         return None
     paths = (path for path in flatten(section) if path not in (CHANGE_STEP, APPLY))
-    return next((f"{INTERVENTION}.{p}" for p in paths if are_namesakes(p, parameter)), None)
+    return next(
+        (f"{INTERVENTION}.{path}" for path in paths if are_namesakes(path, parameter)), None
+    )
 
 
 def ambiguous_name(name: str, other: str, key: str = "") -> ConfigurationError:
-    """Return the error for a name in a formula that is a parameter, and also the `other` key."""
+    """Return the error for a name in a formula that means both a parameter and the `other` key."""
     return ConfigurationError(
         f"{name} is both a parameter and a value of the intervention. Write parameters.{name} for "
         f"the value before the intervention, or {other} for the value after it",
