@@ -45,7 +45,7 @@ class Executing:
 
     @property
     def is_late(self) -> bool:
-        """Whether the run is so much slower than its point's others that its end is unpredictable."""
+        """Whether the run is too slow, compared with its point's other runs, to predict its end."""
         usual = self.usual_seconds
         return usual is not None and self.seconds > max(LATE_SECONDS, LATE_FACTOR * usual)
 

@@ -22,7 +22,10 @@ from quorumlab.sim_core.system.machine.files import start_writing_back
 
 @dataclass(frozen=True)
 class CheckpointPart(FilePart):
-    """A part of a large checkpoint. Parts arrive in order before their segment; the last is empty."""
+    """A part of a large checkpoint.
+
+    The parts arrive in order, before their segment. The last part is empty.
+    """
 
     step: int
 

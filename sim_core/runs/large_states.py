@@ -129,7 +129,7 @@ class StoredParts:
 
 
 def read_parts(file: IO[bytes], add_to_hash: Callable[[bytes], None]) -> Iterator[bytes]:
-    """Yield the parts at the start of a file. A damaged file may end early, which the hash reveals."""
+    """Yield the parts at the start of a file. If damage ends them early, the hash shows it."""
     add_to_hash(file.read(len(MAGIC)))
     while len(header := file.read(LENGTH.size)) == LENGTH.size:
         add_to_hash(header)

@@ -1,22 +1,21 @@
 """Expand an experiment's configuration into runs, and compute their keys.
 
 A *plan* has a run for each point and replicate. Planning simulates nothing, and gives the same keys
-each time. That is how a repeated command finds its earlier work: it needs no memory of that
-command.
+each time. A repeated command thus finds its earlier work without any record of the earlier command.
 
 A *run key* is the SHA-256 of this canonical JSON:
 
     {"config": IDENTITY, "model": VERSION, "replicate": 3, "seed": 42}
 
-The model decides what its `identity` and its `version` are. The identity has the settings that
-affect results. For a user's model, that includes the parameters and a code hash of its files and
-libraries, which `user_models/reuse.py` chooses. A run with uncertain inputs also has its draw
-there.
+The model defines its `identity` and its `version`. The identity has the settings that affect
+results. For a user's model, it includes the parameters and a code hash of the model's files and
+libraries, which `user_models/reuse.py` chooses. For a run with uncertain inputs, `config` also has
+the draw.
 
-The key leaves out whatever cannot change a result: the experiment's name, the point's label, the
-executor, the limits and the interval of checkpoints. It also leaves out the number of steps, unless
-the model cannot be extended. The first 100 steps of a run are the same whether 100 or 500 are asked
-for, so both experiments ask for the same run, at different *horizons*.
+The key leaves out everything that cannot change a result: the experiment's name, the point's label,
+the executor, the limits and the checkpoint interval. It also leaves out the number of steps, unless
+the model cannot be extended. The first 100 steps of a run are the same whether 100 or 500 are
+requested, so both experiments ask for the same run, at different *horizons*.
 
 For example, after a sweep over `rate=0.1,0.2` with 5 replicates, a sweep over `rate=0.2,0.3` with
 10 has 20 runs, of which 5 have known keys. All points get the same seeds, unless
@@ -24,7 +23,7 @@ For example, after a sweep over `rate=0.1,0.2` with 5 replicates, a sweep over `
 `ledger/choice.py`.
 
 The *experiment's key* hashes all points with their steps, the seed, and the rule for replicates. It
-gives an unnamed experiment its name, and shows whether a name is used again for something else.
+gives an unnamed experiment its name, and shows whether a name is reused for a different experiment.
 """
 
 from __future__ import annotations
@@ -84,7 +83,10 @@ class Point(Frozen):
     parts: tuple[str, ...] = Field((), exclude_if=operator.not_)
     """The parts that have this point, if its study has parts."""
     derived: tuple[tuple[str, str], ...] = Field((), exclude_if=operator.not_)
-    """The keys that are interpolations, each with its text. They follow other settings, and so are no factors."""
+    """The keys that are interpolations, each with its expression.
+
+    They follow other settings, and so are not factors.
+    """
 
     @classmethod
     def from_stored(cls, stored: Mapping[str, Any]) -> Point:
@@ -108,9 +110,9 @@ class Plan:
     n_in_all: int | None = None
     """The number of runs in all rounds. It is set only if the plan has the runs of one round."""
     stage: str | None = None
-    """What to call that round."""
+    """The name of that round."""
     asked_before: frozenset[str] = frozenset()
-    """Metrics that keep the meaning which they have in stored results. Registering finds them."""
+    """Metrics that keep the meaning that they have in stored results. Registration finds them."""
 
     @property
     def replicates(self) -> range | None:
@@ -122,11 +124,11 @@ class Plan:
     @property
     def steps_outside(self) -> tuple[int, int]:
         """The steps of the rounds before and after this one."""
-        own = self.replicates
-        if own is None or self.n_in_all is None:
+        round_replicates = self.replicates
+        if round_replicates is None or self.n_in_all is None:
             return 0, 0
         steps = self.runs[0].spec.steps
-        return own.start * steps, (self.n_in_all - own.stop) * steps
+        return round_replicates.start * steps, (self.n_in_all - round_replicates.stop) * steps
 
     @property
     def examples(self) -> list[ModelSettings]:
@@ -148,14 +150,21 @@ def plan_runs(
     first: int = 0,
     rule: Mapping[str, Any] | None = None,
 ) -> Plan:
-    """Return the plan of an experiment; without points, the base is the only one.
+    """Return the plan of an experiment.
 
-    `counts`, `draws` and `first` are those of a method's `Round`. `rule` stands for the replicates in
-    the experiment's key. To plan a study of any kind, use `first_plan`.
+    To plan a study of any kind, use `first_plan`.
+
+    Args:
+        config: The experiment's configuration, which is the base of all points.
+        points: The points. If there are none, the base is the only point.
+        counts: The total number of replicates of each point, from a method's `Round`.
+        draws: The draw of each replicate, from that `Round`.
+        first: The replicate that gets the first of the draws.
+        rule: Represents the replicates in the experiment's key.
 
     Raises:
-        ConfigurationError: a point is invalid, two points are the same, or the baseline
-            is not one of them.
+        ConfigurationError: a point is invalid, two points are the same, or the baseline is not one
+            of the points.
         DataError: a data file is missing.
     """
     points = points or [Point(label="base")]
@@ -180,8 +189,8 @@ def plan_runs(
     rule = dict(rule or dump_for_key(section, include={"until", "replicates", "seeds"}))
     if section.seeds:
         _check_own_seeds(config, configs, section.seeds)
-    n_usual = len(draws) if draws else section.first_replicates * config.uncertainty.seeds
-    counts = counts or [n_usual] * len(configs)
+    default_count = len(draws) if draws else section.first_replicates * config.uncertainty.seeds
+    counts = counts or [default_count] * len(configs)
     if config.uncertainty.is_set:
         _check_uncertainty(config)
         rule["uncertainty"] = config.uncertainty.identity()
@@ -199,7 +208,10 @@ def plan_runs(
         configs=configs,
         labels=labels,
         values=differing_settings(
-            [part.model_dump(mode="json", exclude=set(names.derived_keys)) for part in configs],
+            [
+                point_config.model_dump(mode="json", exclude=set(names.derived_keys))
+                for point_config in configs
+            ],
             names,
         ),
         runs=_planned_runs(config, configs, labels, counts, draws or (), first),
@@ -217,8 +229,8 @@ def _check_slice(
     if not config.can_be_sliced:
         raise ConfigurationError(f"{NO_SLICES}. Leave it out", key=key)
     settings = {
-        point.label: settings_of_point(own.model_dump(mode="json"), point.parts)
-        for point, own in zip(points, configs, strict=True)
+        point.label: settings_of_point(point_config.model_dump(mode="json"), point.parts)
+        for point, point_config in zip(points, configs, strict=True)
     }
     labels = selected(settings, where, key)
     baseline = config.comparison.baseline
@@ -237,40 +249,44 @@ def _planned_runs(
     first: int,
 ) -> PlannedRuns:
     """Return the runs of all points, by point and replicate."""
-    given = Replicates(
+    replicates = Replicates(
         config.experiment.seeds or (), draws, list(map(canonical_json, draws)), first
     )
     by_point: list[PointRuns] = []
-    seen: dict[str, int] = {}
-    for index, (part, count) in enumerate(zip(configs, counts, strict=True)):
-        every = config.checkpoint.every or part.simulation.steps
+    point_by_key: dict[str, int] = {}
+    for index, (point_config, count) in enumerate(zip(configs, counts, strict=True)):
+        interval = config.checkpoint.every or point_config.simulation.steps
         pattern = RunSpec(
             run_key="",
-            config=part,
+            config=point_config,
             seed=_root_seed(config, index),
             replicate=first,
             detail=config.ledger.detail,
-            checkpoint_every=Checkpointing.of(load_model(part.model)).checkpoint_every(part, every),
+            checkpoint_every=Checkpointing.of(load_model(point_config.model)).checkpoint_every(
+                point_config, interval
+            ),
             times_checkpoints=config.checkpoint.every is None,
             max_seconds=config.limits.max_seconds or math.inf,
             memory_mb=config.limits.memory_mb,
             partitions=config.executor.partitions,
             point=labels[index],
         )
-        key_text = _key_text(part, has_draws=bool(draws))
-        by_point.append(PointRuns(index, pattern, range(first, first + count), key_text, given))
+        key_text = _key_text(point_config, has_draws=bool(draws))
+        by_point.append(
+            PointRuns(index, pattern, range(first, first + count), key_text, replicates)
+        )
         # All points begin with the same replicate, so two that share any run share their first.
         key = next(by_point[-1].run_keys(), None)
-        if key is not None and seen.setdefault(key, index) != index:
+        if key is not None and point_by_key.setdefault(key, index) != index:
             raise ConfigurationError(
-                f"points {labels[seen[key]]!r} and {labels[index]!r} are the same configuration"
-                + _apart_from(configs[seen[key]], part)
+                f"points {labels[point_by_key[key]]!r} and {labels[index]!r} are the same configuration"
+                + _apart_from(configs[point_by_key[key]], point_config)
             )
     return PlannedRuns(by_point)
 
 
 def _apart_from(one: ModelSettings, other: ModelSettings) -> str:
-    """Say why two points have the same runs, if they differ in their steps or resources."""
+    """Explain why two points have the same runs, if they differ in their steps or resources."""
     if one.simulation.steps != other.simulation.steps:
         return f" apart from their steps. {STEPS_ARE_NO_FACTOR}"
     if getattr(one, "resources", None) == getattr(other, "resources", None):
@@ -335,19 +351,25 @@ def result_relevant(config: ModelSettings) -> dict[str, Any]:
 def _key_text(config: ModelSettings, *, has_draws: bool) -> KeyText:
     """Return the canonical JSON of a point's runs up to their replicate and seed, which come last."""
     version = load_model(config.model).version()
-    mark = "\0 the draw"
-    settings = result_relevant(config) | ({DRAWN: mark} if has_draws else {})
-    # Canonical JSON sorts its keys, so replicate and seed come last. The text before them is the
-    # same for all runs of a point, and is made only once.
+    placeholder = "\0 the draw"
+    settings = result_relevant(config) | ({DRAWN: placeholder} if has_draws else {})
+    # Canonical JSON sorts its keys, so replicate and seed come last. The string before them is the
+    # same for all runs of a point, and is built only once.
     text = canonical_json({"config": settings, "model": version}).removesuffix("}")
     if not has_draws:
         return KeyText(text)
-    before, _, after = text.partition(canonical_json(mark))
+    before, _, after = text.partition(canonical_json(placeholder))
     return KeyText(before, after)
 
 
 def run_key(config: ModelSettings, seed: int, replicate: int, drawn: Drawn | None = None) -> str:
     """Return the key of one run: 64 hexadecimal digits.
+
+    Args:
+        config: The settings of the run's point.
+        seed: The run's seed.
+        replicate: The replicate number.
+        drawn: The values of the run's uncertain inputs, if it has any.
 
     Raises:
         DataError: a data file is missing.
@@ -361,8 +383,9 @@ def experiment_key(
 ) -> str:
     """Return the key of an experiment: its points in any order, steps, seed, and rule for replicates."""
     points = [
-        result_relevant(c) | {"steps": c.simulation.steps, "version": load_model(c.model).version()}
-        for c in configs
+        result_relevant(config)
+        | {"steps": config.simulation.steps, "version": load_model(config.model).version()}
+        for config in configs
     ]
     return content_hash(
         {"points": sorted(map(content_hash, points)), "seed": seed, "replicates": replicates}

@@ -1,15 +1,15 @@
-"""The runs of a plan, which are made only when somebody asks for them.
+"""The runs of a plan, which are created only on demand.
 
-The runs of a point differ in nothing but replicate, seed, draw and key, and the replicate gives the
-other three. So a point keeps one `RunSpec` as a pattern, and a `range`. A plan of a million runs
-then takes no more memory, and no more time to make, than one of a hundred.
+The runs of a point differ only in replicate, seed, draw and key, and the replicate determines the
+other three. A point therefore keeps one `RunSpec` as a pattern, and a `range`. A plan of a million
+runs then takes no more memory, and no more time to create, than a plan of a hundred.
 
     plan.runs[0].spec            # makes one run
     for run in plan.runs: ...    # makes one after the other
     plan.runs.by_point[3][:25]   # the first runs of a point; makes none yet
     plan.runs.without(finished)  # keeps 8 bytes for each run that is left
 
-Each look at a run makes it anew, so code that needs one run of each point should use `by_point`.
+Each access creates the run again, so code that needs one run of each point should use `by_point`.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ class PlannedRun(NamedTuple):
 
 @dataclass(frozen=True)
 class KeyText:
-    """What the keys of a point's runs hash: canonical JSON, with a gap for the draw."""
+    """The canonical JSON that is hashed for the keys of a point's runs, with a gap for the draw."""
 
     before_draw: str
     after_draw: str = ""
@@ -50,7 +50,7 @@ class KeyText:
 
 @dataclass(frozen=True)
 class Replicates:
-    """What each replicate gets, at every point."""
+    """The seed and the draw of each replicate. They are the same at every point."""
 
     own_seeds: Sequence[int] = ()
     """The user's seed for each replicate, if there is a list."""
@@ -67,7 +67,7 @@ class PointRuns(Sequence[RunSpec]):
     point: int
     """The index of the point in its plan."""
     pattern: RunSpec
-    """All that the runs have in common. It has no key, and is no run itself."""
+    """The fields that the runs have in common. The pattern has no key, and is not a run itself."""
     replicates: Sequence[int]
     key_text: KeyText
     given: Replicates
@@ -88,35 +88,37 @@ class PointRuns(Sequence[RunSpec]):
         return map(self._spec, self.replicates)
 
     def run_keys(self) -> Iterator[str]:
-        """Yield the keys of the runs. That is quicker than to make the runs."""
+        """Yield the keys of the runs. This is faster than creating the runs."""
         return map(self._key, self.replicates)
 
     def without(self, keys: Container[str]) -> PointRuns:
         """Return the runs that have none of these keys."""
-        return self.only(each for each in self.replicates if self._key(each) not in keys)
+        return self.only(
+            replicate for replicate in self.replicates if self._key(replicate) not in keys
+        )
 
     def only(self, replicates: Iterable[int]) -> PointRuns:
-        """Return some of the runs."""
+        """Return the runs of the given replicates."""
         return replace(self, replicates=array("q", replicates))
 
     def _seed(self, replicate: int) -> int:
-        own = self.given.own_seeds
-        return own[replicate] if own else self.pattern.seed
+        listed_seeds = self.given.own_seeds
+        return listed_seeds[replicate] if listed_seeds else self.pattern.seed
 
     def _key(self, replicate: int) -> str:
-        texts = self.given.draws_as_json
-        drawn = texts[replicate - self.given.first] if texts else ""
+        draws_as_json = self.given.draws_as_json
+        drawn = draws_as_json[replicate - self.given.first] if draws_as_json else ""
         return self.key_text.key(self._seed(replicate), replicate, drawn)
 
     def _spec(self, replicate: int) -> RunSpec:
         draws = self.given.draws
-        own = {
+        run_fields = {
             "run_key": self._key(replicate),
             "seed": self._seed(replicate),
             "replicate": replicate,
             "drawn": draws[replicate - self.given.first] if draws else None,
         }
-        return RunSpec(**vars(self.pattern) | own)  # `replace` takes twice as long
+        return RunSpec(**vars(self.pattern) | run_fields)  # `replace` takes twice as long
 
 
 class PlannedRuns(Sequence[PlannedRun]):
@@ -136,11 +138,11 @@ class PlannedRuns(Sequence[PlannedRun]):
     def __getitem__(self, place: slice) -> tuple[PlannedRun, ...]: ...
     def __getitem__(self, place: int | slice) -> PlannedRun | tuple[PlannedRun, ...]:
         if isinstance(place, slice):
-            return tuple(self[each] for each in range(len(self))[place])
-        place = range(len(self))[place]  # counts a negative one from the end, and checks it
-        number = bisect_right(self._starts, place) - 1
-        runs = self.by_point[number]
-        return PlannedRun(runs.point, runs[place - self._starts[number]])
+            return tuple(self[index] for index in range(len(self))[place])
+        place = range(len(self))[place]  # resolves a negative index, and checks the bounds
+        point_index = bisect_right(self._starts, place) - 1
+        runs = self.by_point[point_index]
+        return PlannedRun(runs.point, runs[place - self._starts[point_index]])
 
     def __iter__(self) -> Iterator[PlannedRun]:
         return (PlannedRun(runs.point, spec) for runs in self.by_point for spec in runs)
@@ -148,12 +150,14 @@ class PlannedRuns(Sequence[PlannedRun]):
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Sequence):
             return NotImplemented
-        return len(self) == len(other) and all(a == b for a, b in zip(self, other, strict=True))
+        return len(self) == len(other) and all(
+            run == other_run for run, other_run in zip(self, other, strict=True)
+        )
 
     __hash__ = None  # type: ignore[assignment]
 
     def run_keys(self) -> Iterator[str]:
-        """Yield the keys of the runs. That is quicker than to make the runs."""
+        """Yield the keys of the runs. This is faster than creating the runs."""
         return (key for runs in self.by_point for key in runs.run_keys())
 
     def without(self, keys: Container[str]) -> PlannedRuns:

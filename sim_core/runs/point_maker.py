@@ -1,7 +1,7 @@
 """Turn values into the settings of a point, without composing that point.
 
 `with_given` is the only shortcut around Hydra and `Preparation.complete`. It replaces values in
-completed settings, and updates the two things that can follow them: derived values, and the horizon.
+completed settings, and updates the derived values and the horizon, which may depend on them.
 
 - Sweeps, parts, designs and tables know their values in advance. `flows/config/similar_points.py`
   compares the shortcut with a full composition, and stops using it if the two differ.
@@ -9,8 +9,8 @@ completed settings, and updates the two things that can follow them: derived val
   `flows/config/factor_checks.py` makes the same comparison before the runs, and refuses a factor for
   which the two differ.
 
-All runs of a point share its horizon, so a draw cannot change it. `expect_whole_runs` refuses draws
-that would need a longer one.
+All runs of a point share its horizon, so a draw cannot change the horizon. `expect_whole_runs`
+refuses draws that would need a longer one.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ from quorumlab.sim_core.model_registry import load_model, stored_model
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
 from quorumlab.sim_core.text.messages import listed
 
-if TYPE_CHECKING:  # the package without extras reads results, and lacks what a plan needs
+if TYPE_CHECKING:  # the package without extras reads results, but cannot make a plan
     from quorumlab.sim_core.runs.plan import Point
 
 KEEP = object()
-"""Stands for an empty cell, which leaves the configuration's value."""
+"""Represents an empty cell, which keeps the configuration's value."""
 TAIL = 1e-9
 """The probability of the values that `drawn_ends` leaves out at each end of a distribution."""
 
 
 def with_given(settings: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return completed settings with other values at dotted keys, and with all that follows them.
+    """Return completed settings with new values at dotted keys, and dependent values updated.
 
     Keys that the settings lack are left out. Sections that do not change are shared.
 
@@ -57,9 +57,9 @@ def own_steps(values: Mapping[str, Any]) -> float | None:
 
 
 def cut_short(base: Mapping[str, Any], points: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Return the labels of stored points whose horizon ends before the steps that the model is given.
+    """Return the labels of stored points whose horizon is shorter than the model's own length.
 
-    Releases up to 0.7.0 have made such points for designs and searches.
+    Releases up to 0.7.0 created such points for designs and searches.
     """
     model = OwnLength.of(stored_model(base["model"]))
     labels = []
@@ -130,23 +130,26 @@ def value_at(values: Mapping[str, Any], key: str) -> Any:
     >>> value_at({"a": {"b": [{"c": 1}, {"c": 2}]}}, "a.b.1.c"), value_at({"a": [1]}, "a.7")
     (2, None)
     """
-    found = part_at(values, key)
-    return None if found is ABSENT else found
+    value = part_at(values, key)
+    return None if value is ABSENT else value
 
 
 def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[str, Any]:
-    """Return the fields of a point that differ from the base, whole.
+    """Return the complete top-level fields of a point that differ from the base.
 
     Raises:
-        ConfigurationError: one of them is not a setting of points.
+        ConfigurationError: one of these fields may not differ between points.
     """
-    none: dict[str, Any] = {INTERPOLATIONS: {}, INTERVENTION: {}}  # empty ones are left out
-    base = {**none, **base}
-    theirs = none | other.model_dump(mode="json")
-    changed = {key: value for key, value in theirs.items() if value != base.get(key, ABSENT)}
-    if beyond := changed.keys() - other.settings.model_fields.keys():
+    empty_sections: dict[str, Any] = {
+        INTERPOLATIONS: {},
+        INTERVENTION: {},
+    }  # dumps omit empty sections
+    base = {**empty_sections, **base}
+    other_values = empty_sections | other.model_dump(mode="json")
+    changed = {key: value for key, value in other_values.items() if value != base.get(key, ABSENT)}
+    if forbidden := changed.keys() - other.settings.model_fields.keys():
         raise ConfigurationError(
-            f"points may not differ in {', '.join(sorted(beyond))}. Such a setting either has no "
+            f"points may not differ in {', '.join(sorted(forbidden))}. Such a setting either has no "
             "effect on results, or is the same for the whole experiment"
         )
     return changed

@@ -35,32 +35,36 @@ def differing_settings(
     )
     differing = []
     for key in keys:
-        present = [json.dumps(values[key]) for values in flat if key in values]
+        present_values = [json.dumps(values[key]) for values in flat if key in values]
         group = _group_of(key, section)
-        chosen = len({values.get(group) for values in flat}) > 1
-        partly = len(present) < len(flat)
+        option_varies = len({values.get(group) for values in flat}) > 1
+        is_partly_present = len(present_values) < len(flat)
         if (
-            len(set(present)) > 1
-            or (partly and not chosen)
-            or (partly and key.endswith(names.informative_keys) and set(present) != {"null"})
+            len(set(present_values)) > 1
+            or (is_partly_present and not option_varies)
+            or (
+                is_partly_present
+                and key.endswith(names.informative_keys)
+                and set(present_values) != {"null"}
+            )
         ):
             differing.append(key)
     return tuple({key: values[key] for key in differing if key in values} for values in flat)
 
 
 def _without_constant(configs: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Leave out the sections that are the same in all configurations, which most are."""
+    """Omit the sections that are the same in all configurations. Most sections are."""
     first, *others = configs or [{}]
     constant = set()
     for name, section in first.items():
-        written = repr(section)  # tells 1 from 1.0
-        if all(name in other and repr(other[name]) == written for other in others):
+        section_repr = repr(section)  # distinguishes 1 from 1.0
+        if all(name in other and repr(other[name]) == section_repr for other in others):
             constant.add(name)
     return [{name: config[name] for name in config if name not in constant} for config in configs]
 
 
 def _fill_changes(configs: Sequence[Mapping[str, Any]], section: str) -> list[Mapping[str, Any]]:
-    """Fill in the sections that a point's mid-run change leaves alone, if another point replaces them."""
+    """Fill in the sections that a point's mid-run change keeps, if another point replaces them."""
     changes = [config.get(section, {}) for config in configs]
     if not all(isinstance(change, Mapping) for change in changes):  # a plug-in's own setting
         return list(configs)
@@ -101,7 +105,7 @@ def _expand_lists(settings: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]
 
 
 def _is_sections(part: Any) -> bool:
-    return isinstance(part, list) and bool(part) and all(isinstance(p, Mapping) for p in part)
+    return isinstance(part, list) and bool(part) and all(isinstance(item, Mapping) for item in part)
 
 
 def plain_name(key: str) -> str:
@@ -110,18 +114,22 @@ def plain_name(key: str) -> str:
 
 
 def short_names(names: Iterable[str]) -> dict[str, str]:
-    """Return the shortest ending of each dotted name that no other name has, and that begins with a word.
+    """Return the shortest unique suffix of each dotted name that begins with a word.
 
     >>> list(short_names(["cfg.rate", "a.size", "b.size", "sizes.0", "n", "cfg.n"]).values())
     ['rate', 'a.size', 'b.size', 'sizes.0', 'n', 'cfg.n']
     """
     endings = {
-        name: [name.split(".", k)[-1] for k in range(name.count("."), -1, -1)] for name in names
+        name: [name.split(".", n_splits)[-1] for n_splits in range(name.count("."), -1, -1)]
+        for name in names
     }
-    counts = Counter(ending for own in endings.values() for ending in own)
+    counts = Counter(ending for name_endings in endings.values() for ending in name_endings)
     return {
-        name: next((each for each in own if counts[each] == 1 and each[:1].isalpha()), name)
-        for name, own in endings.items()
+        name: next(
+            (ending for ending in name_endings if counts[ending] == 1 and ending[:1].isalpha()),
+            name,
+        )
+        for name, name_endings in endings.items()
     }
 
 

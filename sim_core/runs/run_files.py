@@ -1,20 +1,20 @@
-"""The files of runs in a workspace: what each run has printed and written, and its tables.
+"""The files of runs in a workspace: each run's printed output, written files and tables.
 
 Each result has a folder in `run_files/`, named after the run key, the attempt and the horizon:
 
     KEY-100           the first attempt, at 100 steps
     KEY.2-100         the second attempt
-    KEY-100.failed    what a failed run has left
+    KEY-100.failed    the files of a failed run
     KEY-3.arriving    parts of large files that are still being sent, under epoch 3
 
-Files come from the worker with the run's last segment, and large ones ahead of it in parts, because
-a worker may be on another host. The driver stores them *before* it commits the result. A kill can
-then leave files without a result, which the next try replaces, but never a result without its
-files.
+Files come from the worker with the run's last segment, and large files ahead of it in parts,
+because a worker may be on another host. The driver stores them *before* it commits the result. A
+kill can then leave files without a result, which the next try replaces, but never a result without
+its files.
 
 If all files of a run are small and none is to be delivered to the user's folder, they go into one
-database for all runs (`small_files`). The run's folder is then made only when somebody asks for a
-path.
+database for all runs (`small_files`). The run's folder is then created only when a path is
+requested.
 
 Users get these paths, and may edit a file or save their own beside it. So the file `.stored` lists
 the hash of each file that the run has stored. Only files that still have that hash are ever removed
@@ -46,25 +46,25 @@ from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 
 PRINTED = "printed.txt"
 FAILURE = "failure.txt"
-"""Says in its first line where and when a run has failed, and then why."""
+"""The file whose first line says where and when a run failed. The reason follows."""
 FAILED = ".failed"
-"""End of the name of a folder with the files of a failed run."""
+"""The name suffix of a folder with the files of a failed run."""
 TABLES = "tables/"
-"""How the names of tables begin. Small tables are packed, because clusters limit the number of files."""
+"""The name prefix of tables. Small ones are packed, since clusters limit the number of files."""
 KEY_DIGITS = 24
 PART_BYTES = 4 * 2**20
 """Several parts must fit into the smallest object store of Ray."""
 ARRIVING = ".arriving"
-"""End of the name of a folder with parts of large files."""
+"""The name suffix of a folder with parts of large files."""
 RECORD = ".stored"
-"""The file with a line for each file that a run has stored. The line is written before that file."""
+"""The file that lists the stored files of a run. Each line is written before the file it lists."""
 Sender = tuple[int, int]
 """Attempt and epoch of the claim with which a worker began a run."""
 
 
 @dataclass(frozen=True)
 class FilePart:
-    """A piece of a run's large file. All come in order, before the run's last segment."""
+    """A piece of a run's large file. The pieces arrive in order, before the run's last segment."""
 
     run_key: str
     name: str
@@ -73,17 +73,20 @@ class FilePart:
 
 
 def parts_of(segment: Segment) -> Iterator[FilePart]:
-    """Yield the large files of a segment, and remove them. Call it in the process that made it."""
-    for name, (path, begin) in segment.large_files.items():
+    """Yield the large files of a segment in parts, and remove the files.
+
+    Call this function in the process that created the segment.
+    """
+    for name, (path, offset) in segment.large_files.items():
         with path.open("rb") as file:
-            file.seek(begin)
+            file.seek(offset)
             while content := file.read(PART_BYTES):
-                yield FilePart(segment.run_key, name, file.tell() - len(content) - begin, content)
+                yield FilePart(segment.run_key, name, file.tell() - len(content) - offset, content)
         path.unlink()
 
 
 class RunFiles:
-    """One folder for each attempt and horizon. Runs with only small files get it when it is asked for."""
+    """One folder for each attempt and horizon. If all files are small, it is created on demand."""
 
     def __init__(self, workspace: Path) -> None:
         self.folder = workspace / "run_files"
@@ -91,10 +94,10 @@ class RunFiles:
         self._workspace = Workspace(workspace)
 
     def _can_pack(self) -> bool:
-        """Return whether new files may join the small ones. Those that are there can always be read.
+        """Return whether new files may be packed. Files that are already packed can always be read.
 
-        With PostgreSQL, several hosts write to a workspace. Some shared disks keep locks to each
-        host, and SQLite would then lose files.
+        With PostgreSQL, several hosts write to a workspace. On some shared disks, locks are local
+        to each host, and SQLite would then lose files.
         """
         return not self._workspace.ledger_settings.is_file()
 
@@ -107,20 +110,25 @@ class RunFiles:
     ) -> Path:
         """Return the folder of a run's failure.
 
-        With `error`, it is a further folder, for a run that has also failed in another experiment.
+        Args:
+            run_key: The run's key.
+            horizon: The run's horizon.
+            attempt: The number of the attempt.
+            error: The error message. If it is given, a separate folder is returned, for a run
+                that has also failed in another experiment.
         """
-        own = "" if error is None else f".{zlib.crc32(error.encode(errors='replace')):08x}"
-        return self.folder / f"{self.of(run_key, horizon, attempt).name}{own}{FAILED}"
+        error_suffix = "" if error is None else f".{zlib.crc32(error.encode(errors='replace')):08x}"
+        return self.folder / f"{self.of(run_key, horizon, attempt).name}{error_suffix}{FAILED}"
 
     def _failure_with(self, run_key: str, horizon: int, attempt: int, error: str | None) -> Path:
-        own = self.of_failure(run_key, horizon, attempt, error)
-        return own if own.exists() else self.of_failure(run_key, horizon, attempt)
+        error_folder = self.of_failure(run_key, horizon, attempt, error)
+        return error_folder if error_folder.exists() else self.of_failure(run_key, horizon, attempt)
 
     def receive(self, part: FilePart, sender: Sender) -> None:
         """Store a part of a large file until `keep` is called for the same sender.
 
         Raises:
-            FileWriteError: it cannot be written.
+            FileWriteError: the part cannot be written.
         """
         path = self._arriving(part.run_key, *sender) / content_hash(part.name)
         try:
@@ -135,7 +143,7 @@ class RunFiles:
             raise FileWriteError(place=self.folder, reason=error.strerror) from error
 
     def are_small(self, segment: Segment, attempt: int) -> bool:
-        """Return whether the files of a last segment need no folder. Outputs are delivered from one.
+        """Return whether the files of a last segment need no folder. Outputs always need one.
 
         Raises:
             FileWriteError: a name leads out of the folder.
@@ -154,7 +162,9 @@ class RunFiles:
         return folder.exists() or bool(self.small.names(folder.name))
 
     def keep(self, segment: Segment, attempt: int, sender: Sender) -> Path:
-        """Store the files of a run's last segment, and return their folder. They replace an earlier try's.
+        """Store the files of a run's last segment, and return their folder.
+
+        They replace the files of an earlier try.
 
         Raises:
             FileWriteError: a file cannot be written, or its name leads out of the folder.
@@ -162,15 +172,19 @@ class RunFiles:
         folder = self.of(segment.run_key, segment.next_step, attempt)
         arriving = self._arriving(segment.run_key, *sender)
         _expect_inside([*segment.files, *segment.large_files])
-        tables = {name: each for name, each in segment.files.items() if name.startswith(TABLES)}
+        tables = {
+            name: content for name, content in segment.files.items() if name.startswith(TABLES)
+        }
         packed = tables if self._can_pack() and sum(map(len, tables.values())) <= MAX_BYTES else {}
         if packed or self.small.names(folder.name):
             self.small.put({folder.name: packed})
         try:
             hashes = {
-                name: hashlib.sha256(each).hexdigest() for name, each in segment.files.items()
+                name: hashlib.sha256(content).hexdigest() for name, content in segment.files.items()
             }
-            hashes |= {n: sha256_of_file(arriving / content_hash(n)) for n in segment.large_files}
+            hashes |= {
+                name: sha256_of_file(arriving / content_hash(name)) for name in segment.large_files
+            }
             _make_room(folder, hashes)
             for name, content in segment.files.items():
                 if name not in packed:
@@ -183,8 +197,8 @@ class RunFiles:
                     (folder / output.stored_name).chmod(output.mode & 0o777 | 0o600)
         except OSError as error:
             raise FileWriteError(place=folder, reason=error.strerror) from error
-        for earlier in range(sender[1] + 1) if segment.large_files else ():
-            shutil.rmtree(self._arriving(segment.run_key, sender[0], earlier), ignore_errors=True)
+        for epoch in range(sender[1] + 1) if segment.large_files else ():
+            shutil.rmtree(self._arriving(segment.run_key, sender[0], epoch), ignore_errors=True)
         return folder
 
     def keep_failure(
@@ -198,7 +212,13 @@ class RunFiles:
     ) -> None:
         """Store the files of a failed run, in place of those of its last failure.
 
-        `of_others` are the run's errors in other experiments. The files of those failures stay.
+        Args:
+            run_key: The run's key.
+            horizon: The run's horizon.
+            attempt: The number of the attempt.
+            files: The content of each file, by name.
+            error: The error message of this failure.
+            of_others: The run's errors in other experiments. The files of those failures are kept.
 
         Raises:
             FileWriteError: a file cannot be written, or its name leads out of the folder.
@@ -210,7 +230,10 @@ class RunFiles:
             folder = self.of_failure(run_key, horizon, attempt, error)
         _expect_inside(files)
         try:
-            _make_room(folder, {n: hashlib.sha256(each).hexdigest() for n, each in files.items()})
+            _make_room(
+                folder,
+                {name: hashlib.sha256(content).hexdigest() for name, content in files.items()},
+            )
         except OSError as error:
             raise FileWriteError(place=folder, reason=error.strerror) from error
         for name, content in files.items():
@@ -225,7 +248,7 @@ class RunFiles:
         return [StoredFile(folder, name) for name in names]
 
     def paths(self, run_key: str, horizon: int, attempt: int = 1) -> dict[str, Path]:
-        """Return a run's files by name. Small ones are unpacked for that.
+        """Return the paths of a run's files by name. Small files are unpacked first.
 
         Raises:
             FileWriteError: the disk is full.
@@ -236,7 +259,10 @@ class RunFiles:
         if packed and not os.access(self.folder, os.W_OK):
             folder = Path(tempfile.mkdtemp(dir=_for_this_process().path))
         if packed and not (folder / RECORD).exists():
-            _record(folder, {n: hashlib.sha256(each).hexdigest() for n, each in packed.items()})
+            _record(
+                folder,
+                {name: hashlib.sha256(content).hexdigest() for name, content in packed.items()},
+            )
         for name, content in packed.items():
             write_whole(folder / name, content)
         return {
@@ -246,7 +272,15 @@ class RunFiles:
     def in_state(
         self, state: str, run_key: str, horizon: int, attempt: int, error: str | None = None
     ) -> dict[str, Path]:
-        """Return the files of a run's result or of its failure, or its output so far."""
+        """Return the files of a run's result or of its failure, or its output so far.
+
+        Args:
+            state: The run's state, which selects among these three.
+            run_key: The run's key.
+            horizon: The run's horizon.
+            attempt: The number of the attempt.
+            error: The error message, which selects among several failures of the run.
+        """
         if state in WITH_RESULT:
             return self.paths(run_key, horizon, attempt)
         if state == State.FAILED:
@@ -260,19 +294,23 @@ class RunFiles:
 
     def folders_of(self, attempts: Iterable[tuple[str, int]]) -> list[Path]:
         """Return the folders of attempts, given by run key and number, at all horizons."""
-        names = {attempt_name(*each) for each in attempts}
-        found = (
-            re.fullmatch(rf"(.*)-(0|[1-9][0-9]*)((\.[0-9a-f]{{8}})?\{FAILED})?", each.name)
-            for each in self.folder.glob("*-*")
+        names = {attempt_name(*attempt) for attempt in attempts}
+        matches = (
+            re.fullmatch(rf"(.*)-(0|[1-9][0-9]*)((\.[0-9a-f]{{8}})?\{FAILED})?", path.name)
+            for path in self.folder.glob("*-*")
         )
-        folders = (self.folder / match[0] for match in found if match and match[1] in names)
-        return [each for each in folders if each.is_dir() and not each.is_symlink()]
+        folders = (self.folder / match[0] for match in matches if match and match[1] in names)
+        return [folder for folder in folders if folder.is_dir() and not folder.is_symlink()]
 
     def small_of(self, attempts: Iterable[tuple[str, int]]) -> dict[str, int]:
-        """Return the bytes that attempts have among the small files, by folder."""
-        names = {attempt_name(*each) for each in attempts}
+        """Return the total size of the attempts' packed small files in bytes, by folder."""
+        names = {attempt_name(*attempt) for attempt in attempts}
         sizes = self.small.sizes() if names else {}
-        return {folder: n for folder, n in sizes.items() if folder.rpartition("-")[0] in names}
+        return {
+            folder: n_bytes
+            for folder, n_bytes in sizes.items()
+            if folder.rpartition("-")[0] in names
+        }
 
     def _arriving(self, run_key: str, attempt: int, epoch: int) -> Path:
         return self.folder / f"{attempt_name(run_key, attempt)}-{epoch}{ARRIVING}"
@@ -293,13 +331,16 @@ def _expect_inside(names: Iterable[str]) -> None:
 def _recorded_files(folder: Path) -> dict[str, Path]:
     record = _record_of(folder)
     files = _files_in(folder)
-    return {n: path for n, path in files.items() if record is None or content_hash(n) in record}
+    return {
+        name: path for name, path in files.items() if record is None or content_hash(name) in record
+    }
 
 
 def stored_files(folder: Path) -> list[Path]:
-    """Return the files in the folder of a result that are as its run stored them.
+    """Return the files in the folder of a result that are unchanged since the run stored them.
 
-    Earlier releases and archives have no record. There, only what was printed is known to be the run's.
+    Earlier releases and archives have no record. In that case, only the printed output is known to
+    belong to the run.
     """
     record = _record_of(folder)
     files = _files_in(folder)
@@ -313,16 +354,16 @@ def remove_stored(folder: Path) -> None:
     """Remove the `stored_files` of a result, and the folders that this empties."""
     for path in stored_files(folder):
         path.unlink(missing_ok=True)
-        for inner in path.relative_to(folder).parents[:-1]:
-            if not any((folder / inner).iterdir()):
-                (folder / inner).rmdir()
+        for subfolder in path.relative_to(folder).parents[:-1]:
+            if not any((folder / subfolder).iterdir()):
+                (folder / subfolder).rmdir()
     if all(path.name == RECORD for path in folder.iterdir()):
         (folder / RECORD).unlink(missing_ok=True)
         folder.rmdir()
 
 
 def _make_room(folder: Path, hashes: dict[str, str]) -> None:
-    """Record the files that a folder is about to get. A user's file in their way is renamed."""
+    """Record the files that a folder is about to get. A user's file of the same name is renamed."""
     for path in stored_files(folder):
         path.unlink(missing_ok=True)
     for name, sha256 in hashes.items():
@@ -354,12 +395,12 @@ def _has_content(path: Path, sha256: str) -> bool:
 
 
 def _files_in(folder: Path) -> dict[str, Path]:
-    found = (path for path in sorted(folder.rglob("*")) if path.is_file())
-    return {path.relative_to(folder).as_posix(): path for path in found if not path.is_symlink()}
+    paths = (path for path in sorted(folder.rglob("*")) if path.is_file())
+    return {path.relative_to(folder).as_posix(): path for path in paths if not path.is_symlink()}
 
 
 def attempt_name(run_key: str, attempt: int) -> str:
-    """Return how the names of an attempt's folders begin.
+    """Return the name prefix of an attempt's folders.
 
     >>> attempt_name("5f14", 1), attempt_name("5f14", 2)
     ('5f14', '5f14.2')

@@ -46,13 +46,13 @@ ENDED = (State.FINISHED, State.FAILED, State.QUARANTINED)
 WITH_RESULT = (State.FINISHED, State.QUARANTINED)
 _STATES: dict[str, State] = {state: state for state in State}
 OWN_EXPECTATION = "expect_"
-"""How the name of a user's expectation begins, and so the error of a run that fails it."""
+"""The name prefix of a user's expectation, and so of the error of a run that fails it."""
 DESCRIBED = "your expectation "
-"""How that error begins instead if the expectation has a description."""
+"""The prefix of that error if the expectation has a description."""
 
 
 def is_damage(state: str, error: str | None) -> bool:
-    """Return whether a run is quarantined by a rule of the ledger, which `replay` may mend."""
+    """Return whether a run is quarantined by a rule of the ledger. `replay` may repair it."""
     return state == State.QUARANTINED and not (error or "").startswith((OWN_EXPECTATION, DESCRIBED))
 
 
@@ -66,15 +66,15 @@ def _state(word: str) -> State | str:
     return _STATES.get(word, word)
 
 
-def _uncopied(found: Any, validate: ValidatorFunctionWrapHandler) -> Any:
-    return found if type(found) is dict else validate(found)
+def _uncopied(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
+    return value if type(value) is dict else validate(value)
 
 
 Shared = Annotated[dict[str, Any], WrapValidator(_uncopied)]
-"""An object of JSON that many runs may have in common. Pydantic would give each a copy."""
+"""A JSON object that many runs may share. Pydantic would otherwise give each run a copy."""
 Text = Annotated[StrictStr, AfterValidator(_printable)]
 StoredState = Annotated[Text, Field(min_length=1, max_length=40), AfterValidator(_state)]
-"""A `State`. An unknown word stays text: it is displayed but otherwise ignored."""
+"""A `State`. An unknown word remains a string: it is displayed but otherwise ignored."""
 Hash = Annotated[StrictStr, Field(pattern=r"^[0-9a-f]{64}$")]
 Count = Annotated[StrictInt, Field(ge=0)]
 Seconds = Annotated[StrictFloat, Field(ge=0)]
@@ -88,7 +88,7 @@ class RunRow(Mapping[str, Any]):
     State, error and times are the experiment's own. `steps` and `head` are those of the whole
     attempt, which another experiment may have continued.
 
-    It is a mapping too, since that is how the validation rules of plug-ins read it.
+    A row is also a mapping, because the validation rules of plug-ins read it as one.
     """
 
     id: int
@@ -117,14 +117,17 @@ class RunRow(Mapping[str, Any]):
     ledger_head: Text | None
     """The hash after these steps."""
     timed_steps: Count
-    """The steps that its times and its count of rows cover: `steps_done`, or more if a release before 0.4.0 has stored it."""
+    """The number of steps that the times and the row count cover.
+
+    It equals `steps_done`, but may be larger if a release before 0.4.0 stored the run.
+    """
     mlflow_run_id: Text | None
     published: bool
     summary: dict[str, StrictFloat | None] | None
     summary_head: Text | None
     validated: Hash | None
-    details: Annotated[Shared, BeforeValidator(lambda found: found or {})]
-    """What the model said about the run, see `Progress.details`."""
+    details: Annotated[Shared, BeforeValidator(lambda details: details or {})]
+    """The model's details about the run, see `Progress.details`."""
     timed_by: Seconds | None = None
     first_timed_by: Seconds | None = None
     """The commands that stored this result and the attempt's first, see `Summary.timed_by`."""
@@ -157,4 +160,4 @@ class RunRow(Mapping[str, Any]):
         return len(_COLUMNS)
 
 
-_COLUMNS = dict.fromkeys(each.name for each in fields(RunRow))
+_COLUMNS = dict.fromkeys(field.name for field in fields(RunRow))

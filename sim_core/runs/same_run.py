@@ -1,7 +1,7 @@
-"""What it means that two runs are the same. The differences between two runs are found here.
+"""Define when two runs are the same, and find the differences between them.
 
 A caller describes each run as a `RunContent`, and `compare_contents` returns every `Difference`,
-together with the names of all that it has compared. These rules hold for every caller:
+together with the names of all compared items. These rules hold for every caller:
 
 - Numbers are the same only if they are equal. 0.0 equals -0.0, and an infinity equals only itself.
 - None and NaN both mean *undefined*. An undefined value is the same as another undefined value,
@@ -15,9 +15,9 @@ together with the names of all that it has compared. These rules hold for every 
 >>> [str(compare_contents(old, new, each).agreement) for each in (None, Tolerance(1e-9))]
 ['different', 'equal within rounding']
 
-The four callers ask different questions, so they differ in what they pass:
+The four callers ask different questions, so they pass different content:
 
-- `replay` asks whether a stored run can be had again exactly, so it has no tolerance. It passes the
+- `replay` asks whether a stored run can be repeated exactly, so it has no tolerance. It passes the
   head, the results and the tables. The head covers every step, but not the tables.
 - `reproduce` runs on another machine, perhaps with other libraries, so it accepts one part in a
   million. It passes results, series and tables, because a head cannot tell the size of a difference.
@@ -26,8 +26,8 @@ The four callers ask different questions, so they differ in what they pass:
   the steps may differ by more.
 - `benchmark --against` asks whether an edit has changed anything at all. It passes everything, and
   its tolerance only adds the hint that the cause may be rounding.
-- The check of the seed repeats a run on the same machine, so it has no tolerance. It passes the
-  numbers that the plain script prints.
+- The seed check repeats a run on the same machine, so it has no tolerance. It passes the numbers
+  that the plain script prints.
 
 Only `benchmark` passes written files. A file often holds the date or a path, which is no fault of the
 model. `benchmark` finds such files by executing each version twice, and a difference does not change
@@ -55,7 +55,7 @@ if TYPE_CHECKING:  # PyArrow is slow to import, and most runs have no tables
     import pyarrow as pa
 
 Numbers = Sequence[float] | NDArray[np.float64]
-# The words that stand in a `Difference` where a run has no number.
+# The placeholders in a `Difference` for a run that has no number.
 MISSING = "missing"
 UNDEFINED = "undefined"
 THERE = "there"
@@ -65,17 +65,20 @@ HEAD = "the ledger head"
 
 
 class Tolerance(NamedTuple):
-    """The largest difference that counts as rounding. It is the sum of two shares."""
+    """The largest difference that counts as rounding. It is the sum of two fractions."""
 
     relative: float
-    """A share of the old value."""
+    """A fraction of the old value."""
     of_largest: float = 0.0
-    """A share of the largest finite value of the old series or column. Where a series passes through
-    zero, its rounding errors keep the size that its larger values gave them."""
+    """A fraction of the largest finite value of the old series or column.
+
+    Where a series passes through zero, its rounding errors keep the size that its larger values
+    gave them.
+    """
 
 
 class Part(Enum):
-    """The kinds of things in which runs can differ."""
+    """The kinds of items in which runs can differ."""
 
     RESULT = auto()
     SERIES = auto()
@@ -99,7 +102,7 @@ class Agreement(IntEnum):
 
 @dataclass(frozen=True)
 class RunContent:
-    """What a run has given, as far as a caller wants it compared."""
+    """The output of a run, limited to the items that a caller wants to compare."""
 
     results: Mapping[str, float | None] = field(default_factory=dict)
     series: Mapping[str, Numbers] = field(default_factory=dict)
@@ -111,7 +114,7 @@ class RunContent:
     """The hash of each file that the run has written."""
     head: str | None = None
     read_table: Callable[[str], pa.Table | None] = lambda _: None
-    """Returns the cells of a table, or None if they are not at hand."""
+    """Returns the cells of a table, or None if they are not available."""
 
     @classmethod
     def of_result(
@@ -129,19 +132,19 @@ class RunContent:
         shares = {f"{name}={value}": 1.0 for name, value in categories.items()}
         return cls(
             results={**results, **infinite, **shares},
-            tables={name: each.sha256 for name, each in tables.items()},
+            tables={name: table.sha256 for name, table in tables.items()},
             read_table=lambda name: _read_table(table_file(name, tables), files),
         )
 
     @classmethod
     def of_progress(cls, run: Progress) -> RunContent:
-        """Return all that a run has given which was simulated in one piece."""
+        """Return the whole output of a run that was simulated in one piece."""
         outputs = run.outputs.entries if run.outputs else ()
         return replace(
             cls.of_result(run.results, run.details, run.files),
             series=run.metrics,
             length=run.details.get("length"),
-            files={each.name: each.sha256 for each in outputs if each.has_content},
+            files={output.name: output.sha256 for output in outputs if output.has_content},
         )
 
 
@@ -155,23 +158,26 @@ class Difference:
     new: float | str | None = None
     """A value or a word such as `MISSING`. Both are None for a table or file with another hash."""
     index: int | None = None
-    """The place in a series of several values, from 0."""
+    """The zero-based position in a series of several values."""
     is_rounding: bool = False
 
 
 @dataclass(frozen=True)
 class RunComparison:
-    """The differences between two runs, and what was looked at to find them."""
+    """The differences between two runs, and the items that were compared."""
 
     differences: Sequence[Difference]
-    """Results come first. A series has its first difference here. If that one is rounding, the
-    series also has its first difference beyond the tolerance, if there is any."""
+    """The differences, with those of results first.
+
+    A series contributes its first difference. If that difference is rounding, the series also
+    contributes its first difference beyond the tolerance, if there is one.
+    """
     compared: Sequence[tuple[Part, str]]
 
     @property
     def agreement(self) -> Agreement:
         """The answer in one word."""
-        if any(not each.is_rounding for each in self.differences):
+        if any(not difference.is_rounding for difference in self.differences):
             return Agreement.DIFFERENT
         if self.differences:
             return Agreement.EQUAL_WITHIN_ROUNDING
@@ -179,10 +185,10 @@ class RunComparison:
 
     def differing(self, part: Part) -> list[Difference]:
         """Return the differences of one kind."""
-        return [each for each in self.differences if each.part is part]
+        return [difference for difference in self.differences if difference.part is part]
 
     def is_same(self, part: Part) -> bool:
-        """Return whether things of one kind were compared, and none of them differs."""
+        """Return whether items of one kind were compared, and none of them differs."""
         return any(kind is part for kind, _ in self.compared) and not self.differing(part)
 
 
@@ -193,29 +199,38 @@ def compare_contents(
     *,
     old_is_stored: bool = False,
 ) -> RunComparison:
-    """Compare two runs. Without a tolerance, no difference counts as rounding.
+    """Compare two runs.
 
-    What only one of the runs has is a difference, unless `old_is_stored`. An earlier release may have
-    stored that run, and releases differ in what they read from a model. So what only the new run has
-    is then left out, and so is a metric that the new run lacks and that never had a value.
+    An item that only one of the runs has is a difference, unless `old_is_stored` is set.
+
+    Args:
+        old: The reference run.
+        new: The run to compare with it.
+        tolerance: The largest difference that counts as rounding. Without it, none does.
+        old_is_stored: Whether `old` is a stored run. An earlier release may have stored it, and
+            releases read different items from a model. Items that only the new run has are
+            therefore ignored, and so is a metric that the new run lacks and that never had a value.
     """
-    found: dict[tuple[Part, str], list[Difference]] = {}
-    for part, then, now in _parts(old, new):
-        for name in then if old_is_stored else {**then, **now}:
-            if name in then and name in now:
-                found[part, name] = list(_of_both(part, name, old, new, tolerance))
+    by_item: dict[tuple[Part, str], list[Difference]] = {}
+    for part, old_items, new_items in _parts(old, new):
+        for name in old_items if old_is_stored else {**old_items, **new_items}:
+            if name in old_items and name in new_items:
+                by_item[part, name] = list(_of_both(part, name, old, new, tolerance))
                 continue
-            was = _presence(part, name, then)
-            is_now = _presence(part, name, now)
-            if not (old_is_stored and was == UNDEFINED):
-                found[part, name] = [Difference(part, name, was, is_now)]
-    return RunComparison([each for own in found.values() for each in own], list(found))
+            old_presence = _presence(part, name, old_items)
+            new_presence = _presence(part, name, new_items)
+            if not (old_is_stored and old_presence == UNDEFINED):
+                by_item[part, name] = [Difference(part, name, old_presence, new_presence)]
+    return RunComparison(
+        [difference for differences in by_item.values() for difference in differences],
+        list(by_item),
+    )
 
 
 def _parts(
     old: RunContent, new: RunContent
 ) -> Iterator[tuple[Part, Mapping[str, Any], Mapping[str, Any]]]:
-    """Yield each kind of thing, with those of the old and of the new run by name."""
+    """Yield each kind of item, with the items of the old and of the new run by name."""
     yield Part.RESULT, old.results, new.results
     yield Part.SERIES, old.series, new.series
     if old.length is not None and new.length is not None:
@@ -227,26 +242,32 @@ def _parts(
 
 
 def _presence(part: Part, name: str, values: Mapping[str, Any]) -> float | str:
-    """Return what to show of a thing that only one run has. For a series, that is its last number."""
+    """Return the value shown for an item that only one run has: for a series, its last number."""
     if name not in values:
         return MISSING
     if part is Part.RESULT:
         return _shown(values[name])
     if part is Part.SERIES:
-        return next((float(x) for x in reversed(values[name]) if not math.isnan(x)), UNDEFINED)
+        return next(
+            (float(value) for value in reversed(values[name]) if not math.isnan(value)), UNDEFINED
+        )
     return THERE
 
 
 def _of_both(
     part: Part, name: str, old: RunContent, new: RunContent, tolerance: Tolerance | None
 ) -> Iterator[Difference]:
-    """Yield the differences in a thing that both runs have."""
+    """Yield the differences in an item that both runs have."""
     if part is Part.RESULT:
-        then = old.results[name]
-        now = new.results[name]
-        if _shown(then) != _shown(now):
-            is_rounding = tolerance and _are_close(_array([then]), _array([now]), tolerance)[0]
-            yield Difference(part, name, _shown(then), _shown(now), is_rounding=bool(is_rounding))
+        old_value = old.results[name]
+        new_value = new.results[name]
+        if _shown(old_value) != _shown(new_value):
+            is_rounding = (
+                tolerance and _are_close(_array([old_value]), _array([new_value]), tolerance)[0]
+            )
+            yield Difference(
+                part, name, _shown(old_value), _shown(new_value), is_rounding=bool(is_rounding)
+            )
     elif part is Part.SERIES:
         yield from _of_series(name, old.series[name], new.series[name], tolerance)
     elif part is Part.TABLE and old.tables[name] != new.tables[name]:
@@ -262,14 +283,17 @@ def _of_both(
 def _of_series(
     name: str, old: Numbers, new: Numbers, tolerance: Tolerance | None
 ) -> Iterator[Difference]:
-    n = max(len(old), len(new))
-    then, now = (np.pad(_array(x), (0, n - len(x)), constant_values=np.nan) for x in (old, new))
-    is_equal = _are_close(then, now, None)
-    is_close = _are_close(then, now, tolerance)
-    for place in sorted({int(each.argmin()) for each in (is_equal, is_close) if not each.all()}):
-        values = _shown(float(then[place])), _shown(float(now[place]))
-        index = place if n > 1 else None
-        yield Difference(Part.SERIES, name, *values, index, is_rounding=bool(is_close[place]))
+    length = max(len(old), len(new))
+    old_values, new_values = (
+        np.pad(_array(series), (0, length - len(series)), constant_values=np.nan)
+        for series in (old, new)
+    )
+    is_equal = _are_close(old_values, new_values, None)
+    is_close = _are_close(old_values, new_values, tolerance)
+    for position in sorted({int(mask.argmin()) for mask in (is_equal, is_close) if not mask.all()}):
+        values = _shown(float(old_values[position])), _shown(float(new_values[position]))
+        index = position if length > 1 else None
+        yield Difference(Part.SERIES, name, *values, index, is_rounding=bool(is_close[position]))
 
 
 def _is_rounded_table(
@@ -278,18 +302,22 @@ def _is_rounded_table(
     """Return whether two tables differ only in their columns of floats, and within the tolerance."""
     if tolerance is None:
         return False
-    then = old.read_table(name)
-    now = new.read_table(name)
-    if then is None or now is None:  # a hash alone cannot tell how large the difference is
+    old_table = old.read_table(name)
+    new_table = new.read_table(name)
+    if (
+        old_table is None or new_table is None
+    ):  # a hash alone cannot tell how large the difference is
         return False
     import pyarrow as pa
 
-    floats = [each.name for each in then.schema if pa.types.is_floating(each.type)]
-    if then.schema != now.schema or len(then) != len(now):
+    float_columns = [
+        column.name for column in old_table.schema if pa.types.is_floating(column.type)
+    ]
+    if old_table.schema != new_table.schema or len(old_table) != len(new_table):
         return False
-    return then.drop_columns(floats) == now.drop_columns(floats) and all(
-        _are_close(then[column].to_numpy(), now[column].to_numpy(), tolerance).all()
-        for column in floats
+    return old_table.drop_columns(float_columns) == new_table.drop_columns(float_columns) and all(
+        _are_close(old_table[column].to_numpy(), new_table[column].to_numpy(), tolerance).all()
+        for column in float_columns
     )
 
 

@@ -1,4 +1,4 @@
-"""What a model reports, in the form in which every database returns it unchanged."""
+"""Convert a model's reported values to a form that every database returns unchanged."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ _DECODER = msgspec.json.Decoder(list[float | Literal["Infinity", "-Infinity"] | 
 
 
 def storable_name(name: str) -> str:
-    """Return a name with the characters spelled out that are not text to a database.
+    """Return a name in which characters that a database cannot store are escaped.
 
     Raises:
-        ModelFailed: it is too long.
+        ModelFailed: the name is too long.
     """
     encoded = name.replace("\0", r"\x00").encode(errors="backslashreplace")
     if len(encoded) > MAX_NAME_BYTES:
@@ -39,15 +39,17 @@ def storable_name(name: str) -> str:
 
 
 def storable_results(progress: Progress) -> tuple[Metrics, Mapping[str, Any]]:
-    """Return results and details as JSON can hold them. `RunRow.metrics` restores infinities.
+    """Return results and details in a form that JSON can hold.
+
+    `RunRow.metrics` restores infinities.
 
     >>> storable_results(Progress({"wait": math.inf, "share": math.nan}))
     ({'wait': None, 'share': None}, {'infinite': {'wait': 1}})
     """
     results: Metrics = {}
     infinite = {}
-    for given, value in progress.results.items():
-        name = storable_name(given)
+    for raw_name, value in progress.results.items():
+        name = storable_name(raw_name)
         results[name] = value if value is not None and math.isfinite(value) else None
         if value is not None and math.isinf(value):
             infinite[name] = 1 if value > 0 else -1
@@ -55,14 +57,16 @@ def storable_results(progress: Progress) -> tuple[Metrics, Mapping[str, Any]]:
 
 
 def storable_series(progress: Progress, n_steps: int | None) -> dict[str, list[float]]:
-    """Return the series by sorted names, with one zero and one NaN: SQLite keeps no other.
+    """Return the series, sorted by name, with a single representation of zero and of NaN.
+
+    SQLite preserves no other representations.
 
     Raises:
         ModelFailed: a series does not have `n_steps` values. None allows any number.
     """
     series = {}
-    for name, given in progress.metrics.items():
-        values = np.asarray(given, dtype=np.float64).ravel().tolist()
+    for name, raw_values in progress.metrics.items():
+        values = np.asarray(raw_values, dtype=np.float64).ravel().tolist()
         if n_steps is not None:
             if len(values) not in (1, n_steps):
                 raise ModelFailed(
@@ -89,10 +93,10 @@ def encode_values(values: Sequence[float]) -> str:
 
 
 def decode_values(text: str) -> list[float]:
-    """Return the values in such an array.
+    """Return the values in a JSON array from `encode_values`.
 
     Raises:
-        ValueError: it is not one.
+        ValueError: the string is not such an array.
 
     >>> decode_values('[12,0.1,null,"-Infinity"]')
     [12.0, 0.1, nan, -inf]
@@ -106,5 +110,5 @@ def decode_values(text: str) -> list[float]:
 
 
 def count_values(text: str) -> int:
-    """Return the length of such an array, which is never empty."""
+    """Return the length of a JSON array from `encode_values`. Such an array is never empty."""
     return text.count(",") + 1

@@ -47,7 +47,7 @@ class Span(NamedTuple):
 
 
 def hashed_name(name: str) -> bytes:
-    """Return a name as its records are hashed: a name of over 64 bytes by its SHA-256."""
+    """Return the form in which a name is hashed. A name of over 64 bytes becomes its SHA-256."""
     encoded = name.encode()
     return encoded if len(encoded) <= NAME_BYTES else hashlib.sha256(encoded).hexdigest().encode()
 
@@ -55,7 +55,15 @@ def hashed_name(name: str) -> bytes:
 def series_blocks(
     model: Model, head: bytes, spans: Sequence[Span], first: int, last: int
 ) -> tuple[tuple[Block, ...], bytes]:
-    """Extend a chain by steps `first` to `last - 1`. Return the blocks to store, and the new head."""
+    """Extend a chain by steps `first` to `last - 1`. Return the blocks to store, and the new head.
+
+    Args:
+        model: The model, which provides the digest function.
+        head: The hash before step `first`.
+        spans: The values of the metrics.
+        first: The first step.
+        last: The step after the final one.
+    """
     stored = []
     for step, digest in enumerate(series_digests(model, spans, first, last), first):
         previous = head
@@ -66,12 +74,21 @@ def series_blocks(
 
 
 def series_digests(model: Model, spans: Sequence[Span], first: int, last: int) -> Iterator[bytes]:
-    """Yield the digests of steps `first` to `last - 1`. That of a single step covers all values."""
+    """Yield the digests of steps `first` to `last - 1`.
+
+    If the range is a single step, its digest covers all values.
+
+    Args:
+        model: The model, which provides the digest function.
+        spans: The values of the metrics.
+        first: The first step.
+        last: The step after the final one.
+    """
     digest = Hashing.of(model).digest
     kind = STEP_METRIC.name
     if last - first == 1:
         parts = _records(spans, 0, max((span.end for span in spans), default=0))
-        records = b"".join(chain.from_iterable(steps for n, steps in parts if n))
+        records = b"".join(chain.from_iterable(steps for n_records, steps in parts if n_records))
         yield digest(kind, sum(len(span.values) for span in spans), records)
         return
     for n_records, steps in _records(spans, first, last):
@@ -79,20 +96,20 @@ def series_digests(model: Model, spans: Sequence[Span], first: int, last: int) -
 
 
 def _records(spans: Sequence[Span], first: int, last: int) -> Iterator[tuple[int, Iterator[bytes]]]:
-    """For each range of steps with the same metrics, yield their number and the steps' records."""
-    later = sorted(spans, key=lambda span: span.first, reverse=True)
+    """For each range of steps with the same metrics, yield the metric count and the records."""
+    upcoming = sorted(spans, key=lambda span: span.first, reverse=True)
     edges = {first, last}.union(*((span.first, span.end) for span in spans))
-    present: list[Span] = []
+    active: list[Span] = []
     for begin, end in pairwise(sorted(edge for edge in edges if first <= edge <= last)):
-        while later and later[-1].first <= begin:
-            present.append(later.pop())
-        present = sorted((s for s in present if s.end > begin), key=lambda span: span.name)
+        while upcoming and upcoming[-1].first <= begin:
+            active.append(upcoming.pop())
+        active = sorted((span for span in active if span.end > begin), key=lambda span: span.name)
         fields: list[Any] = []
-        for start, name, values in present:
-            own = values[begin - start : end - start]
-            fields += range(begin, end), repeat(hashed_name(name)), own
-        steps = map(_packer(len(present)).pack, *fields) if fields else repeat(b"", end - begin)
-        yield len(present), steps
+        for start, name, values in active:
+            range_values = values[begin - start : end - start]
+            fields += range(begin, end), repeat(hashed_name(name)), range_values
+        steps = map(_packer(len(active)).pack, *fields) if fields else repeat(b"", end - begin)
+        yield len(active), steps
 
 
 @lru_cache(maxsize=16)

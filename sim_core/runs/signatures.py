@@ -1,10 +1,10 @@
 """Sign the checkpoints whose loading executes code, such as the pickle of a user's model.
 
-People copy workspaces from colleagues, and `resume` must not execute whatever a checkpoint there
-holds. The SHA-256 in the ledger does not help, because a person who can change the file can change
-the ledger too. So each user has a secret key *outside* the workspace:
+People copy workspaces from colleagues, and `resume` must not execute arbitrary code from a
+checkpoint in such a workspace. The SHA-256 in the ledger does not help, because a person who can
+change the file can change the ledger too. So each user has a secret key *outside* the workspace:
 `~/.local/state/quorumlab/checkpoint.key`, or the file that `QUORUMLAB_CHECKPOINT_KEY_FILE` names.
-It is created on first use.
+The key is created on first use.
 
 1. Before it commits a segment, the driver appends 32 bytes to the checkpoint (`signed`):
 
@@ -61,8 +61,15 @@ def signed(segment: Segment, model: Model, begun: Begun | None = None) -> Segmen
 def verified(stored: bytes, run_key: str, model: Model, source: str) -> bytes:
     """Return a stored checkpoint without its signature.
 
+    Args:
+        stored: The checkpoint as it was read from its file.
+        run_key: The key of the run to which the checkpoint must belong.
+        model: The model, which determines whether a signature is required.
+        source: The origin of the checkpoint, for error messages.
+
     Raises:
-        CheckpointMismatch: it needs one, and was not signed with this user's key for this run.
+        CheckpointMismatch: a signature is required, but the checkpoint was not signed with this
+            user's key for this run.
     """
     if not Checkpointing.of(model).state_is_code:
         return stored
@@ -72,8 +79,8 @@ def verified(stored: bytes, run_key: str, model: Model, source: str) -> bytes:
     if isinstance(stored, LargeCheckpoint):
         content = LargeCheckpoint.of(content, stored.parts)
         parts_sha256 = stored.parts_sha256
-    own = _signature(content, run_key, next_step(content), parts_sha256)
-    if not hmac.compare_digest(signature, own):
+    expected_signature = _signature(content, run_key, next_step(content), parts_sha256)
+    if not hmac.compare_digest(signature, expected_signature):
         expected = f"this run's signature with the key {_key_file()}"
         raise CheckpointMismatch(path=source, expected=expected, found="another")
     return content
@@ -106,8 +113,8 @@ def _signature(content: bytes, run_key: str, step: int, parts_sha256: str) -> by
 
 
 def _key_file() -> Path:
-    if named := os.environ.get(KEY_FILE):
-        return Path(named)
+    if configured_path := os.environ.get(KEY_FILE):
+        return Path(configured_path)
     folder = f"{os.environ.get('XDG_STATE_HOME') or '~/.local/state'}/quorumlab"
     return (
         Path(folder).expanduser() if is_writable(folder) else private_folder()
@@ -115,12 +122,12 @@ def _key_file() -> Path:
 
 
 def _create(path: Path) -> None:
-    """Write a key that only this user can read. Of several processes, the first one wins."""
+    """Write a key that only this user can read. If several processes try, the first one wins."""
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     with tempfile.NamedTemporaryFile("w", dir=path.parent, encoding="ascii") as file:
         print(secrets.token_hex(), file=file, flush=True)
         os.fsync(file.fileno())
-        # A link appears with its whole content. Unlike a renaming, it never replaces a key with
-        # which another process has already signed.
+        # A link appears with its whole content. Unlike a rename, it never replaces a key with which
+        # another process has already signed.
         with suppress(FileExistsError):
             path.hardlink_to(file.name)

@@ -1,19 +1,18 @@
 """Simulate runs, from the start or from a checkpoint, as a stream of segments.
 
-A *segment* is a stretch of consecutive steps of one run, with everything that is stored of them:
-their values, their hashes, and a checkpoint of the state after the last of them. It is the unit in
-which work is saved. The ledger commits a segment wholly or not at all, so a kill loses only
-uncommitted segments.
+A *segment* is a range of consecutive steps of one run, with all their stored data: their values,
+their hashes, and a checkpoint of the state after the last step. It is the unit in which work is
+saved. The ledger commits a segment atomically, so a kill loses only uncommitted segments.
 
 This module runs in a worker, and stores nothing. For each run it does the following:
 
 1. It decodes the checkpoint, if there is one, and starts the model with that state. The checkpoint
-   also has the step and the head of the hash chain, so the worker needs nothing else of the earlier
-   steps.
+   also has the step and the head of the hash chain, so the worker needs nothing else from the
+   earlier steps.
 2. It lets the model advance to the next end (`next_end`): a multiple of `checkpoint_every`, the
    step of an intervention, or the horizon. A model may stop earlier, as a user's model does when it
    times its checkpoints by the clock.
-3. It hashes the new steps, encodes the state, and yields the segment. Then it goes on with 2.
+3. It hashes the new steps, encodes the state, and yields the segment. Then it returns to 2.
 
 For example, with 120 steps, `checkpoint_every=50` and an intervention at step 70, the segments have
 these `first_step` and `next_step`: 0 and 50, 50 and 70, 70 and 100, 100 and 120. A checkpoint "at
@@ -21,8 +20,8 @@ step 70" is the state after 70 steps, so step 70 comes next. Each step is hashed
 final hash does not depend on where the segments end, or on whether the run was interrupted.
 
 A model that cannot save its state gives segments without a checkpoint. A resumed model that finds
-its state unusable begins again, and says so in `Progress.has_started_over`. Its next segment then
-begins at step 0, and the driver gives the run a new attempt in the ledger.
+its state unusable starts over, and reports this in `Progress.has_started_over`. Its next segment
+then begins at step 0, and the driver gives the run a new attempt in the ledger.
 """
 
 from __future__ import annotations
@@ -84,7 +83,7 @@ class RunSpec:
     is_repeat: bool = False
     """See `ExecutionOptions.is_repeat`."""
     may_share_fork: bool = False
-    """Whether the worker is to try `shared_forks`."""
+    """Whether the worker should try `shared_forks`."""
 
     def resolved(self) -> RunSpec:
         """Return the run with its drawn values among its settings."""
@@ -110,10 +109,10 @@ class RunSpec:
 
 @dataclass(frozen=True)
 class SharingReport:
-    """What a worker has found out about a group of runs that were to share a fork."""
+    """A worker's report on a group of runs that were meant to share a fork."""
 
     n_runs: int = 0
-    """The runs that are stored from the shared fork."""
+    """The number of runs that are stored from the shared fork."""
     obstacle: str | None = None
     """Why no further runs may share a fork. See `SharedForks.obstacle_to_sharing`."""
 
@@ -165,7 +164,7 @@ class Segment:
 
     @property
     def has_files(self) -> bool:
-        """Whether there is anything to keep beside the ledger."""
+        """Whether the segment has files to store outside the ledger."""
         return bool(self.files or self.large_files or self.outputs)
 
     @property
@@ -194,10 +193,19 @@ def simulate_replicates(
 ) -> Iterator[Segment]:
     """Yield the segments of runs that start at step 0 or from checkpoints of the same step.
 
-    The runs differ only in key and replicate. They advance together, with the same results as if
-    run separately. Segments end at checkpoints, at the end of a shared prefix and at `cuts`. The
-    last segment has the summary. Resuming at the horizon yields one empty segment. `start` takes
-    the place of `Model.start`, and `sharing` is passed on in the `ExecutionOptions`.
+    The runs advance together, with the same results as if run separately. Segments end at
+    checkpoints, at the end of a shared prefix and at `cuts`. The last segment has the summary.
+    Resuming at the horizon yields one empty segment.
+
+    Args:
+        specs: The runs, which differ only in key and replicate.
+        checkpoints: The checkpoint of each run, or None to start at step 0.
+        cuts: Further steps at which a segment must end.
+        open_remote: Creates an object in another process, for partitioned simulations.
+        clock: Returns the time in seconds, for the time limit and the resource usage.
+        resident: Returns the resident memory of the process, for the memory limit.
+        start: Replaces `Model.start`.
+        sharing: Passed on in the `ExecutionOptions`.
 
     Raises:
         UserError: the settings cannot be simulated, for example because a data file is missing.
@@ -205,12 +213,12 @@ def simulate_replicates(
         RunTimeout: a run exceeded `spec.max_seconds`, not counting the time between segments.
         RunTooLarge: the process exceeds `spec.memory_mb` after a segment other than the last.
     """
-    mark = clock()
-    cpu_mark = time.process_time()
+    segment_began = clock()
+    cpu_began = time.process_time()
     specs = [run.resolved() for run in specs]
     spec = specs[0]
     n_runs = len(specs)
-    deadline = mark + spec.max_seconds * n_runs
+    deadline = segment_began + spec.max_seconds * n_runs
     starts = [
         Checkpoint(run.run_key, 0, first_hash(run.run_key), {})
         if content is None
@@ -218,10 +226,10 @@ def simulate_replicates(
         for run, content in zip(specs, checkpoints, strict=True)
     ]
     step = starts[0].step
-    heads = [each.head for each in starts]
+    heads = [checkpoint.head for checkpoint in starts]
     replicates = [
-        Replicate(run.seed, run.replicate, each.state or None)
-        for run, each in zip(specs, starts, strict=True)
+        Replicate(run.seed, run.replicate, checkpoint.state or None)
+        for run, checkpoint in zip(specs, starts, strict=True)
     ]
     options = ExecutionOptions(
         spec.detail,
@@ -252,27 +260,27 @@ def simulate_replicates(
         advanced = deque(simulation.advance(step, after_step))
         # The model may have stopped before the step that was asked for, to save a checkpoint.
         step = advanced[0].step or step
-        seconds = clock() - mark
-        cpu_seconds = time.process_time() - cpu_mark
+        seconds = clock() - segment_began
+        cpu_seconds = time.process_time() - cpu_began
         peak_mb = peak_rss_mb()
-        loading = min(seconds, start_seconds)
+        loading_seconds = min(seconds, start_seconds)
         for index, run in enumerate(specs):
             progress = advanced.popleft()  # release each early: states can be large
             cpu = cpu_seconds / n_runs + progress.cpu_seconds
             rss = peak_mb + progress.rss_mb
             wall = seconds / n_runs + progress.ahead_seconds
-            used = Resources(
+            usage = Resources(
                 wall,
                 cpu,
                 rss,
-                loading / n_runs,
+                loading_seconds / n_runs,
                 progress.isolation_seconds,
                 progress.repeated_imports,
             )
             if progress.has_started_over:
-                segment = _segment(run, progress, 0, step, first_hash(run.run_key), used)
+                segment = _segment(run, progress, 0, step, first_hash(run.run_key), usage)
             else:
-                segment = _segment(run, progress, first, step, heads[index], used)
+                segment = _segment(run, progress, first, step, heads[index], usage)
             heads[index] = segment.head
             del progress
             yield segment
@@ -288,14 +296,14 @@ def simulate_replicates(
                 limit=spec.memory_mb,
             )
         now = clock()
-        deadline += now - mark - seconds  # time spent in the consumer does not count
-        mark = now
-        cpu_mark = time.process_time()
+        deadline += now - segment_began - seconds  # time spent in the consumer does not count
+        segment_began = now
+        cpu_began = time.process_time()
         start_seconds = 0.0
 
 
 def _segment(
-    run: RunSpec, progress: Progress, first: int, step: int, head: bytes, used: Resources
+    run: RunSpec, progress: Progress, first: int, step: int, head: bytes, usage: Resources
 ) -> Segment:
     """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
     model = run.model
@@ -323,7 +331,7 @@ def _segment(
         else encode(Checkpoint(run.run_key, step, head, progress.state)),
         metrics=results,
         is_last=step == run.steps,
-        resources=used,
+        resources=usage,
         details=details,
         files=progress.files,
         large_files=progress.large_files,
@@ -333,6 +341,6 @@ def _segment(
 
 def next_end(spec: RunSpec, first: int, cuts: frozenset[int] = frozenset()) -> int:
     """Return the end (exclusive) of the segment that starts at `first`."""
-    due = first - first % spec.checkpoint_every + spec.checkpoint_every
+    next_checkpoint = first - first % spec.checkpoint_every + spec.checkpoint_every
     ends = (*cuts, Branching.of(spec.model).change_step(spec.config) or 0)
-    return min(spec.steps, due, *(end for end in ends if end > first))
+    return min(spec.steps, next_checkpoint, *(end for end in ends if end > first))

@@ -1,16 +1,16 @@
-"""Select the points that have some values of their factors: `where` in `compare`, `load` and a study.
+"""Select points by the values of their factors: `where` in `compare`, `load` and a study.
 
-A factor is named as in an answer (`loss`), or by its key (`parameters.loss`). A dotted name may lose its
-beginning (`full_name`). `part` stands for the parts of a study. A point is selected if it has one of the
-given values of each factor:
+A factor is named as in an answer (`loss`), or by its key (`parameters.loss`). The leading parts of
+a dotted name may be omitted (`full_name`). `part` stands for the parts of a study. A point is
+selected if it has one of the given values of each factor:
 
 >>> points = {"a": {"loss": 0.0, "copies": 1}, "b": {"loss": 0.5, "copies": 1}}
 >>> selected(points, {"loss": "0.50"}), selected(points, {"loss": [0, 0.5]})
 (['b'], ['a', 'b'])
 
-A value from a command line is a string, so numbers are compared as numbers, to the digits that an answer
-shows. A value that no point has is an error that names the nearest one. Taking that one silently would
-answer another question than the user has asked.
+A value from a command line is a string, so numbers are compared as numbers, to the digits that an
+answer shows. A value that no point has causes an error that names the nearest value. Using the
+nearest value silently would answer a different question than the user has asked.
 """
 
 from __future__ import annotations
@@ -32,22 +32,25 @@ NO_SLICES = (
     "give one answer for all their points, so they have no slices"
 )
 SAME = 1e-9
-"""The relative difference up to which two numbers are one value, as 0.1 + 0.2 and 0.3 are."""
+"""The relative difference up to which two numbers count as equal, such as 0.1 + 0.2 and 0.3."""
 WORDS = {"true": True, "false": False, "null": None, "none": None, "(none)": None}
 
 
 class _Parts(tuple[str, ...]):
-    """The value of `part` at a point, which may belong to several."""
+    """The value of `part` at a point, which may belong to several parts."""
 
     __slots__ = ()
 
 
 def settings_of_point(config: Mapping[str, Any], parts: Sequence[str]) -> dict[str, Any]:
-    """Return what `where` can ask of a point. A parameter hides another setting of its plain name."""
+    """Return the settings of a point that `where` can refer to.
+
+    A parameter hides any other setting that has its plain name.
+    """
     flat = flatten(config)
-    of_parts = dict.fromkeys([PART, f"study.{PART}"], _Parts(parts)) if parts else {}
-    own = {plain_name(key): value for key, value in flat.items() if plain_name(key) != key}
-    return flat | of_parts | own
+    part_settings = dict.fromkeys([PART, f"study.{PART}"], _Parts(parts)) if parts else {}
+    parameters = {plain_name(key): value for key, value in flat.items() if plain_name(key) != key}
+    return flat | part_settings | parameters
 
 
 def selected(
@@ -64,13 +67,17 @@ def selected(
         ConfigurationError: A factor or a value is unknown, or no point has all the values.
     """
     labels = list(points)
-    for given, asked in conditions_of(where).items():
-        name = full_name(given, points)
-        if not any(name in own for own in points.values()):
+    for given_name, requested in conditions_of(where).items():
+        name = full_name(given_name, points)
+        if not any(name in settings for settings in points.values()):
             expect_known("factor", [name], factor_names(points), key)
         levels = levels_of(points, name)
-        wanted = [level for value in asked for level in _matches(name, value, levels, key)]
-        labels = [x for x in labels if any(_is_among(v, wanted) for v in _values(points[x], name))]
+        wanted = [level for value in requested for level in _matches(name, value, levels, key)]
+        labels = [
+            label
+            for label in labels
+            if any(_is_among(value, wanted) for value in _values(points[label], name))
+        ]
     if not labels:
         raise ConfigurationError(
             f"no point is in the slice where {in_words(where)}, although each of these values occurs. "
@@ -85,44 +92,45 @@ def is_in_slice(settings: Mapping[str, Any], where: Where) -> bool:
     conditions = conditions_of(where)
     names = (full_name(name, {"": settings}) for name in conditions)
     return all(
-        name in settings and any(equal_levels(value, _values(settings, name)) for value in asked)
-        for name, asked in zip(names, conditions.values(), strict=True)
+        name in settings
+        and any(equal_levels(value, _values(settings, name)) for value in requested)
+        for name, requested in zip(names, conditions.values(), strict=True)
     )
 
 
 def full_name(name: str, points: Mapping[str, Mapping[str, Any]]) -> str:
-    """Return the plain name that a short name stands for. Any other name is returned as it is.
+    """Return the plain name that a short name stands for. Any other name is returned unchanged.
 
-    A short name is the ending of only one factor. If no factor has that ending, it may be that of one
-    constant parameter, since a slice turns a factor into a constant.
+    A short name is the suffix of exactly one factor. If no factor has that suffix, it may be the
+    suffix of one constant parameter, since a slice turns a factor into a constant.
 
     >>> points = {"a": {"cfg.rate": 1, "x.n": 1, "y.n": 1}, "b": {"cfg.rate": 2, "x.n": 2, "y.n": 2}}
     >>> full_name("rate", points), full_name("n", points)
     ('cfg.rate', 'n')
     """
-    if not name[:1].isalpha() or any(name in own for own in points.values()):
+    if not name[:1].isalpha() or any(name in settings for settings in points.values()):
         return name
-    keys = {key for own in points.values() for key in own if key.endswith(f".{name}")}
+    keys = {key for settings in points.values() for key in settings if key.endswith(f".{name}")}
     varying = {plain_name(key) for key in keys if len(levels_of(points, key)) > 1}
-    found = varying or {plain_name(key) for key in keys if plain_name(key) != key}
-    return found.pop() if len(found) == 1 else name
+    candidates = varying or {plain_name(key) for key in keys if plain_name(key) != key}
+    return candidates.pop() if len(candidates) == 1 else name
 
 
 def conditions_of(where: Where, prefix: str = "") -> dict[str, list[Any]]:
     """Return a list of values for each factor. A dotted name in an override arrives as a section."""
-    found: dict[str, list[Any]] = {}
+    conditions: dict[str, list[Any]] = {}
     for name, value in where.items():
         if isinstance(value, Mapping):
-            found |= conditions_of(value, f"{prefix}{name}.")
+            conditions |= conditions_of(value, f"{prefix}{name}.")
         else:
-            plain = value.tolist() if hasattr(value, "tolist") else value  # of NumPy or pandas
+            plain = value.tolist() if hasattr(value, "tolist") else value  # from NumPy or pandas
             is_list = isinstance(plain, list | tuple | set | range)
-            found[f"{prefix}{name}"] = list(plain) if is_list else [plain]
-    return found
+            conditions[f"{prefix}{name}"] = list(plain) if is_list else [plain]
+    return conditions
 
 
 def parse_where(words: Sequence[str]) -> dict[str, list[str]]:
-    """Return the slice that the options `--where` give.
+    """Return the slice that the `--where` options specify.
 
     >>> parse_where(["loss=0.5", "rule=a,b", "size=[1, 2]"])
     {'loss': ['0.5'], 'rule': ['a', 'b'], 'size': ['[1, 2]']}
@@ -130,27 +138,29 @@ def parse_where(words: Sequence[str]) -> dict[str, list[str]]:
     Raises:
         ConfigurationError: An option has no value.
     """
-    found: dict[str, list[str]] = {}
+    conditions: dict[str, list[str]] = {}
     for word in words:
-        name, _, value = (each.strip() for each in word.partition("="))
+        name, _, value = (part.strip() for part in word.partition("="))
         if not (name and value):
             raise ConfigurationError(
                 f"--where {word}: expected FACTOR=VALUE or FACTOR=VALUE,VALUE, such as loss=0.5"
             )
-        is_one = value.startswith(("[", "(", "'", '"'))
-        values = [value.strip("'\"")] if is_one else value.split(",")
-        found.setdefault(name, []).extend(map(str.strip, values))
-    return found
+        is_single_value = value.startswith(("[", "(", "'", '"'))
+        values = [value.strip("'\"")] if is_single_value else value.split(",")
+        conditions.setdefault(name, []).extend(map(str.strip, values))
+    return conditions
 
 
 def in_words(where: Where) -> str:
-    """Return a slice for a heading.
+    """Describe a slice in words, for a heading.
 
     >>> in_words({"parameters.loss": 0.5, "rule": ["a", "b"]})
     'loss is 0.5 and rule is a or b'
     """
     pairs = conditions_of(where).items()
-    return " and ".join(f"{plain_name(k)} is {' or '.join(map(_shown, own))}" for k, own in pairs)
+    return " and ".join(
+        f"{plain_name(name)} is {' or '.join(map(_shown, values))}" for name, values in pairs
+    )
 
 
 def _values(settings: Mapping[str, Any], name: str) -> Sequence[Any]:
@@ -159,14 +169,14 @@ def _values(settings: Mapping[str, Any], name: str) -> Sequence[Any]:
 
 
 def levels_of(points: Mapping[str, Mapping[str, Any]], name: str) -> list[Any]:
-    """Return the different values that some points have of a setting."""
-    every = (value for own in points.values() for value in _values(own, name))
-    return list({repr(value): value for value in every}.values())
+    """Return the distinct values of a setting among the points."""
+    values = (value for settings in points.values() for value in _values(settings, name))
+    return list({repr(value): value for value in values}.values())
 
 
 def factor_names(points: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Return the plain names of the settings in which points differ."""
-    names = dict.fromkeys(name for own in points.values() for name in own)
+    names = dict.fromkeys(name for settings in points.values() for name in settings)
     plain = (name for name in names if plain_name(name) == name and name != f"study.{PART}")
     return [name for name in plain if len(levels_of(points, name)) > 1]
 
@@ -185,35 +195,39 @@ def equal_levels(value: Any, levels: Sequence[Any]) -> list[Any]:
     same_text = [
         level for level in levels if _shown(level).replace(" ", "") == text.replace(" ", "")
     ]
-    found = [level for level in levels if _shown(level) == text] or same_text
-    found += [level for level in numbers if is_close(level)]
-    found = found or [level for level in levels if level is word]
-    if not found and not math.isnan(number):  # as a table has rounded it
-        rounded = [x for x in numbers if any(float(f"{x:.{n}g}") == number for n in range(3, 10))]
-        found = rounded if len(rounded) == 1 else []
-    return found
+    matches = [level for level in levels if _shown(level) == text] or same_text
+    matches += [level for level in numbers if is_close(level)]
+    matches = matches or [level for level in levels if level is word]
+    if not matches and not math.isnan(number):  # the value may be rounded, as in a table
+        rounded = [
+            level
+            for level in numbers
+            if any(float(f"{level:.{digits}g}") == number for digits in range(3, 10))
+        ]
+        matches = rounded if len(rounded) == 1 else []
+    return matches
 
 
 def _matches(name: str, value: Any, levels: Sequence[Any], key: str) -> list[Any]:
     """Return the `equal_levels`, or raise an error that names the nearest level."""
-    found = equal_levels(value, levels)
-    if found:
-        return found
+    matches = equal_levels(value, levels)
+    if matches:
+        return matches
     number = _as_number(value)
     numbers = [level for level in levels if type(level) in (int, float)]
     text = _shown(value)
     shown = list(dict.fromkeys(map(_shown, levels)))
-    near = similar_names(text, shown)
+    suggestions = similar_names(text, shown)
     if numbers and not math.isnan(number):
-        near = [_shown(min(numbers, key=lambda level: abs(level - number)))]
-    hint = f"{did_you_mean(near)} " if near else ""
+        suggestions = [_shown(min(numbers, key=lambda level: abs(level - number)))]
+    hint = f"{did_you_mean(suggestions)} " if suggestions else ""
     raise ConfigurationError(
         f"no point has {plain_name(name)} {text}: {hint}The values are {listed(shown)}", key=key
     )
 
 
 def _as_number(value: Any) -> float:
-    """Return the number that a value is or spells, or NaN."""
+    """Return a value as a number, or NaN if it does not represent one."""
     try:
         return math.nan if isinstance(value, bool) else float(value)
     except (TypeError, ValueError, OverflowError):

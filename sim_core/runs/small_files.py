@@ -1,10 +1,11 @@
-"""The small files of all runs in one SQLite file. A folder for each would cost more than a short run.
+"""Store the small files of all runs in one SQLite file.
 
-A file is known by its run's folder and its name there, also if that folder does not exist.
-A workspace with a PostgreSQL ledger adds no files here, but may have some from release 0.5.0.
+A folder for each run would cost more than a short run does. A file is identified by its run's
+folder and its name in that folder, even if the folder does not exist. A workspace with a PostgreSQL
+ledger adds no files here, but may have some from release 0.5.0.
 
-Like a run's folder, this file is committed before the run's result. It is not a part of the ledger,
-where private tables would travel with each copy of the ledger's rows.
+Like a run's folder, the database is committed before the run's result. It is not part of the
+ledger, because private tables would then travel with each copy of the ledger's rows.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 
 DATABASE = "small.db"
 MAX_BYTES = 2**17
-"""The most that one run's files may have together. For more, plain files are as quick."""
+"""The maximum total size of one run's files. Above this size, plain files are just as fast."""
 WAIT_SECONDS = 120.0
 TABLE = """CREATE TABLE IF NOT EXISTS file (
     folder TEXT NOT NULL, name TEXT NOT NULL, content BLOB NOT NULL, PRIMARY KEY (folder, name))"""
@@ -67,16 +68,16 @@ class SmallFiles:
         return rows[0][0] if rows else None
 
     def sizes(self) -> dict[str, int]:
-        """Return the bytes of each folder."""
+        """Return the size of each folder in bytes."""
         return dict(self._rows("SELECT folder, sum(length(content)) FROM file GROUP BY folder"))
 
     def _rows(self, query: str, *values: str) -> list[Any]:
         if not self.path.exists():
             return []
         try:
-            with self._opened("rw") as database:  # SQLite falls back on reading only
-                is_begun = database.execute("SELECT 1 FROM sqlite_master").fetchall()
-                return database.execute(query, values).fetchall() if is_begun else []
+            with self._opened("rw") as database:  # SQLite falls back to read-only access
+                has_table = database.execute("SELECT 1 FROM sqlite_master").fetchall()
+                return database.execute(query, values).fetchall() if has_table else []
         except sqlite3.OperationalError as error:
             raise WorkspaceError(f"{self.path} cannot be read: {error}") from error
 
@@ -104,28 +105,28 @@ class StoredFile(NamedTuple):
 
     @property
     def path(self) -> Path:
-        """Its place as a file of its own."""
+        """The path that the file has when it is unpacked."""
         return self.folder / self.name
 
     def is_small(self) -> bool:
-        """Return whether it is among the small files. It may be unpacked as well."""
+        """Return whether the file is among the small files. It may be unpacked as well."""
         return self.name in SmallFiles(self.folder.parent).names(self.folder.name)
 
     def exists(self) -> bool:
-        """Return whether it is in either place."""
+        """Return whether the file is in its folder or among the small files."""
         return self.path.is_file() or self.is_small()
 
     def read_bytes(self) -> bytes:
-        """Return its content.
+        """Return the file's content.
 
         Raises:
-            OSError: it is missing or cannot be read.
+            OSError: the file is missing or cannot be read.
         """
         content = self._small()
         return self.path.read_bytes() if content is None else content
 
     def source(self) -> Any:
-        """Return what PyArrow can open."""
+        """Return a path or a buffer that PyArrow can open."""
         import pyarrow as pa  # slow, and most runs have no tables
 
         content = self._small()

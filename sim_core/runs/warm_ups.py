@@ -1,6 +1,6 @@
 """Let a run start from the warm-up of another run.
 
-Runs that differ only in their intervention are alike until the earlier intervention. With
+Runs that differ only in their intervention are identical until the earlier intervention. With
 
     intervention.step=400 intervention.tax=0,0.01,0.05 simulation.steps=500
 
@@ -9,8 +9,8 @@ a seed has three runs, whose first 400 steps are the same. These steps are the *
 1. One run, the *leader*, simulates all 500 steps, and takes a checkpoint before step 400.
 2. The others, its *followers*, wait until that checkpoint is in the ledger (`waves`), and until one such
    checkpoint has been checked against a run from step 0 (`tasks/execution/followers.py`).
-3. Each follower gets a copy of the leader's series up to there, with hashes of its own, and resumes
-   from the leader's checkpoint as an interrupted run would from its own (`branch_off`).
+3. Each follower gets a copy of the leader's series up to the checkpoint, with new hashes. It
+   resumes from the leader's checkpoint as an interrupted run would from its own (`branch_off`).
 
 So a follower is a complete run, which can be verified, extended and deleted by itself. The ledger
 keeps the leader's checkpoint, and a policy that is added later starts from it too.
@@ -40,14 +40,20 @@ from quorumlab.sim_core.runs.series import Series, encode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 
 MOST_LEADERS = 8
-"""The most leaders of one seed. Each makes later runs wait, which costs more than repeating a few steps."""
+"""The maximum number of leaders for one seed.
+
+Each leader makes later runs wait, which costs more than repeating a few steps.
+"""
 
 
 class Branch(NamedTuple):
-    """What a follower takes over."""
+    """The steps and the state that a follower takes over from its leader."""
 
     steps: Segment
-    """The warm-up as its own first steps. It has no checkpoint, since the leader's is stored already."""
+    """The warm-up as the follower's first steps.
+
+    The segment has no checkpoint, since the leader's checkpoint is already stored.
+    """
     checkpoint: bytes
     """The leader's checkpoint, rewritten for the follower, which resumes from it."""
 
@@ -70,16 +76,16 @@ def waves(group: Sequence[RunSpec]) -> list[list[RunSpec]]:
     ends = {spec.run_key: shared_steps(spec.resolved()) for spec in group}
     steps = sorted({end for end in ends.values() if 0 < end < group[0].steps})
     without_leader = set(steps[:: max(1, math.ceil(len(steps) / MOST_LEADERS))])
-    found: list[list[RunSpec]] = [[]]
+    all_waves: list[list[RunSpec]] = [[]]
     ordered = sorted(group, key=lambda spec: ends[spec.run_key])
     if len(ordered) > 1 and ends[ordered[0].run_key] == ends[ordered[1].run_key]:
         ordered[:2] = reversed(ordered[:2])
     for spec in ordered:
-        found[-1].append(spec)
+        all_waves[-1].append(spec)
         if ends[spec.run_key] in without_leader:
             without_leader.remove(ends[spec.run_key])
-            found.append([])
-    return [wave for wave in found if wave]
+            all_waves.append([])
+    return [wave for wave in all_waves if wave]
 
 
 def with_witness(groups: Sequence[list[RunSpec]]) -> list[list[RunSpec]]:
@@ -97,18 +103,27 @@ def with_witness(groups: Sequence[list[RunSpec]]) -> list[list[RunSpec]]:
 
 
 def branch_off(spec: RunSpec, leader: Checkpoint, series: Series, state: Arrays) -> Branch | None:
-    """Return the start of a follower, given the leader's series up to its checkpoint.
+    """Return the start of a follower.
 
-    `state` is what the model has made of the leader's. None means that the series were changed after
-    they were stored: their hash is not that of the checkpoint. A copy would hide this behind new hashes.
+    Args:
+        spec: The follower.
+        leader: The leader's checkpoint at the end of the warm-up.
+        series: The leader's series up to that checkpoint.
+        state: The follower's state, which the model has derived from the leader's state.
+
+    Returns:
+        The branch, or None if the series were changed after they were stored, so that their hash
+            differs from that of the checkpoint. A copy would hide such a change behind new hashes.
     """
-    texts = {
+    encoded_series = {
         name: encode_values([*values.tolist(), *[math.nan] * (leader.step - len(values))])
         for name, values in series.items()
     }
     steps = Segment(leader.run_key, 0, leader.step, leader.head, (), {}, None, {}, is_last=False)
-    steps = replace(steps, series=texts)
+    steps = replace(steps, series=encoded_series)
     if rehashed(steps, spec.model, first_hash(leader.run_key))[1] != leader.head:
         return None
-    own = as_steps_of(steps, spec, first_hash(spec.run_key))
-    return Branch(own, encode(Checkpoint(spec.run_key, leader.step, own.head, state)))
+    follower_steps = as_steps_of(steps, spec, first_hash(spec.run_key))
+    return Branch(
+        follower_steps, encode(Checkpoint(spec.run_key, leader.step, follower_steps.head, state))
+    )

@@ -1,12 +1,12 @@
-"""Follow a worker's batch from another thread, which goes on when a run hangs.
+"""Monitor a worker's batch from another thread, which keeps running when a run hangs.
 
 A segment can take hours, and the driver would hear nothing meanwhile. So a second thread of the
 worker makes a `Heartbeat` each second, with the current run, its step and its new output.
 
 The heartbeat also moves work. If a run has taken `SLOW_SECONDS`, the worker gives up the runs
 behind it in the batch, and the driver hands them to other workers. The worker decides this, and not
-the driver, because only the worker knows which runs have not begun. `Watch.take` and
-`Watch.heartbeat` share a lock, so a run is either begun here or returned, and never both.
+the driver, because only the worker knows which runs have not started. `Watch.take` and
+`Watch.heartbeat` share a lock, so a run is either started here or returned, and never both.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ NUMBA_COMPILER = "numba.core.compiler"
 
 @dataclass(frozen=True)
 class Heartbeat:
-    """What a worker is busy with."""
+    """A report on a worker's current runs."""
 
     run_keys: tuple[str, ...]
     """The keys of the current runs. There are several if replicates advance together."""
@@ -42,18 +42,18 @@ class Heartbeat:
     returned: tuple[str, ...] = ()
     """The runs of the batch that this worker leaves to other workers."""
     is_overdue: bool = False
-    """Whether one step has outlasted the time limit, so that only the worker's end can stop it."""
+    """Whether one step has exceeded the time limit, so that only ending the worker can stop it."""
     is_compiling: bool = False
     """Whether Numba is compiling the model. No step ends meanwhile, and nothing is wrong."""
 
     @property
     def run_key(self) -> str:
-        """The first of the runs."""
+        """The key of the first run."""
         return self.run_keys[0]
 
 
 class WatchedRuns:
-    """A simulation of runs that advance together, which notes how far they are."""
+    """A simulation of runs that advance together, which records their progress."""
 
     def __init__(self, specs: Sequence[RunSpec]) -> None:
         self.specs = specs
@@ -65,12 +65,12 @@ class WatchedRuns:
         """None while the worker sends a segment."""
 
     def start(self, *arguments: Any) -> Simulation:
-        """Do as `Model.start`."""
+        """Call `Model.start`, and return this object as a wrapper of the simulation."""
         self._simulation = self.specs[0].model.start(*arguments)
         return self
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> Sequence[Progress]:
-        """Do as `Simulation.advance`."""
+        """Call `Simulation.advance`, and record the progress after each step."""
 
         def note(step: int) -> None:
             self._step = step
@@ -85,20 +85,20 @@ class WatchedRuns:
             self._step_began = None
 
     def is_overdue(self) -> bool:
-        """Return whether a run is stuck in a step. It checks its own time limit only between steps."""
+        """Return whether a run is stuck in a step. Runs check their limit only between steps."""
         began = self._step_began
         limit = self.specs[0].max_seconds + SLOW_SECONDS
         is_possible = len(self.specs) == 1 and not isinstance(self._simulation, SeparateProcess)
         return is_possible and began is not None and time.monotonic() - began > limit
 
     def look(self) -> Look:
-        """Say where the runs stand."""
+        """Return the current state of the runs."""
         if isinstance(self._simulation, SeparateProcess):
             return self._simulation.look()
         return Look(self._step, partial(str, _stack_of(self._thread)))
 
     def evidence(self) -> Evidence:
-        """Return what a run has left after its error."""
+        """Return the diagnostics that a run has left after its error."""
         if isinstance(self._simulation, SeparateProcess):
             return self._simulation.evidence()
         return Evidence(self._step)
@@ -121,7 +121,7 @@ class Watch:
             return run_key not in self._returned
 
     def heartbeat(self) -> Heartbeat | None:
-        """Say what is being executed, if anything. If that is slow, give up the runs behind it."""
+        """Report the current runs, if any. If they are slow, give up the runs behind them."""
         if (current := self.current) is None:
             return None
         seconds = time.monotonic() - current.began
@@ -138,9 +138,10 @@ class Watch:
 
 
 def _is_compiling() -> bool:
-    """Return whether a thread of this process is in Numba's compiler. Loading from its cache is not.
+    """Return whether a thread of this process is in Numba's compiler.
 
-    The stacks tell this without an import of Numba, which is slow and which most models do without.
+    Loading from Numba's cache does not count. Inspecting the stacks avoids importing Numba, which
+    is slow and which most models do not need.
     """
     if NUMBA_COMPILER not in sys.modules:
         return False
@@ -156,5 +157,5 @@ def _stack_of(thread: int) -> str:
     if (frame := sys._current_frames().get(thread)) is None:  # noqa: SLF001 - documented
         return ""
     calls = reversed(traceback.extract_stack(frame, MAX_FRAMES))
-    own = list(takewhile(lambda call: call.filename != __file__, calls))
-    return "\n".join("  {}:{} in {}: {}".format(*call) for call in reversed(own))
+    inner_calls = list(takewhile(lambda call: call.filename != __file__, calls))
+    return "\n".join("  {}:{} in {}: {}".format(*call) for call in reversed(inner_calls))

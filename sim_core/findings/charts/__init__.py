@@ -1,9 +1,9 @@
 """The charts of experiments, and one way to turn them into files.
 
-A chart passes through three forms, so that each output pays only for what it needs:
+A chart passes through three forms, so that each output pays only for the forms that it needs:
 
-1. An Altair chart holds its data, and is what Python users get (`sections`). `gallery.sections` decides which
-   charts an experiment has, and puts the one that shows the answer first.
+1. An Altair chart holds its data. Python users get this form (`sections`). `gallery.sections`
+   decides which charts an experiment has, and puts the chart that shows the answer first.
 2. A `theme.Drawing` is that chart as Vega-Lite's JSON. It is only text, so another process can draw it.
 3. A `theme.Picture` is the drawn SVG. Its files are SVG, PNG and PDF (`drawing`, `metadata`).
 

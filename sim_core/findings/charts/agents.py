@@ -1,4 +1,4 @@
-"""Charts of how agents differ: the distribution of each number, and the shares of each text."""
+"""Charts of how agents differ: distributions of numeric variables, and shares of string values."""
 
 from __future__ import annotations
 
@@ -34,24 +34,40 @@ WIDTH = 220
 def agent_charts(workspace: Path, records: Sequence[RunRecord]) -> dict[str, alt.TopLevelMixin]:
     """Return charts of the agents at the end of each point's first runs, by name."""
     tables = RunTables(workspace, records, "agents", at_end=True)
-    own = [c for c in tables.schema if c.name not in ("replicate", "step", "agent")]
-    texts = [c.name for c in own if pa.types.is_string(c.type) or pa.types.is_boolean(c.type)]
-    numbers = [c.name for c in own if is_number(c.type) and c.name not in texts][:MAX_VARIABLES]
+    variables = [
+        column for column in tables.schema if column.name not in ("replicate", "step", "agent")
+    ]
+    categorical = [
+        column.name
+        for column in variables
+        if pa.types.is_string(column.type) or pa.types.is_boolean(column.type)
+    ]
+    numeric = [
+        column.name
+        for column in variables
+        if is_number(column.type) and column.name not in categorical
+    ][:MAX_VARIABLES]
     labels = list(dict.fromkeys(record.label for record in records))
     runs: dict[str, list[pa.Table]] = {label: [] for label in labels[:MAX_POINTS]}
     for part in (part for part in tables.parts if part.run.label in runs):
-        read = runs[part.run.label]
-        if len(read) < MAX_RUNS and sum(map(len, read)) < MAX_AGENTS:
-            read.append(last_rows(tables, part, [*numbers, *texts[:MAX_VARIABLES]]))
-    points = {label: pa.concat_tables(read) for label, read in runs.items() if read}
+        point_tables = runs[part.run.label]
+        if len(point_tables) < MAX_RUNS and sum(map(len, point_tables)) < MAX_AGENTS:
+            point_tables.append(last_rows(tables, part, [*numeric, *categorical[:MAX_VARIABLES]]))
+    points = {
+        label: pa.concat_tables(point_tables)
+        for label, point_tables in runs.items()
+        if point_tables
+    }
     if not points:
         return {}
     n_runs = span_of((len(runs[label]) for label in points), "run")
     note = f"at the end of {n_runs} of each point"
     if len(runs) < len(labels):
         note += f"; the first {len(runs)} of {len(labels)} points"
-    charts = {"agents": _distributions(points, numbers, Colours(labels), note)}
-    charts |= {f"agents_{name}": _shares(points, name, note) for name in texts[:MAX_VARIABLES]}
+    charts = {"agents": _distributions(points, numeric, Colours(labels), note)}
+    charts |= {
+        f"agents_{name}": _shares(points, name, note) for name in categorical[:MAX_VARIABLES]
+    }
     return {name: chart for name, chart in charts.items() if chart is not None}
 
 
@@ -74,9 +90,9 @@ def _distributions(
     if not rows:
         return None
     base = alt.Chart().encode(_row(points), alt.Color("colour:N", scale=None))
-    across = alt.X("lowest:Q", title=None).scale(zero=False, padding=8).axis(tickCount=4)
+    x_encoding = alt.X("lowest:Q", title=None).scale(zero=False, padding=8).axis(tickCount=4)
     layers = [
-        base.mark_rule(strokeWidth=1).encode(across, alt.X2("highest")),
+        base.mark_rule(strokeWidth=1).encode(x_encoding, alt.X2("highest")),
         base.mark_bar(size=12, opacity=0.35).encode(alt.X("low:Q"), alt.X2("high")),
         base.mark_tick(size=14, thickness=3, opacity=1).encode(alt.X("median:Q")),
     ]
@@ -90,8 +106,14 @@ def _distributions(
 
 
 def _shares(points: Mapping[str, pa.Table], name: str, note: str) -> alt.TopLevelMixin | None:
-    """Return nothing if all agents have one value, or most have their own, as with names."""
-    parts = (pd.DataFrame({"label": x, "value": groups_in(own[name])}) for x, own in points.items())
+    """Chart the shares of a variable's values.
+
+    Return None if all agents have the same value, or most have a unique value, as with names.
+    """
+    parts = (
+        pd.DataFrame({"label": label, "value": groups_in(table[name])})
+        for label, table in points.items()
+    )
     agents = pd.concat(parts, ignore_index=True).dropna()
     counts = agents["value"].value_counts()
     n_named = len(PALETTE)

@@ -1,4 +1,4 @@
-"""Turn Vega-Lite templates into Altair charts: fill their gaps, and arrange their layers in panels."""
+"""Turn Vega-Lite templates into Altair charts: fill placeholders, and arrange layers in panels."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from quorumlab.sim_core.findings.charts.view_parts import Spec
 
 
 def filled(template: Any, parts: Mapping[str, Any]) -> Any:
-    """Return a template with a part in the place of each `$NAME`."""
+    """Return a template in which each `$NAME` is replaced by the part of that name."""
     if isinstance(template, dict):
         return {key: filled(value, parts) for key, value in template.items()}
     if isinstance(template, list):
@@ -40,10 +40,10 @@ def as_chart(spec: Spec, table: pd.DataFrame) -> alt.TopLevelMixin:
 
 
 def layered(spec: Spec) -> alt.LayerChart:
-    """Return a chart without the check of each layer against the schema, which takes longer than drawing."""
+    """Return a layered chart. Skip the schema check of its layers, which is slower than drawing."""
     with debug_mode(False):
         layers = [
-            alt.Chart(**x | {"encoding": alt.FacetedEncoding(**x["encoding"])})
-            for x in spec["layer"]
+            alt.Chart(**layer | {"encoding": alt.FacetedEncoding(**layer["encoding"])})
+            for layer in spec["layer"]
         ]
     return alt.LayerChart(**spec | {"layer": layers})

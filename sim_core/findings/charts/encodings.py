@@ -3,8 +3,8 @@
 The data have the fixed names that `view_parts.py` explains: `mean` is the table's `value`, `n` its `runs`, and
 `entry` its `outcome`. The rows of single runs follow the others, and have the flag `is_single_run`.
 
-Two things are left out of a picture, though the table and its CSV file have them. An interval is cut where
-it passes the possible values of its axis. And a picture has room for only so many dots and steps.
+A picture omits two things that the table and its CSV file have. An interval is clipped to the
+possible values of its axis. And a picture has room for only a limited number of dots and steps.
 """
 
 from __future__ import annotations
@@ -42,9 +42,9 @@ from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.text.math_titles import as_plain
 
 MAX_STEPS = 300
-"""A picture has about as many pixels in its width."""
+"""The maximum number of steps drawn. A picture is about this many pixels wide."""
 MAX_EVENTS = 1_000
-"""A line in steps needs each of its corners."""
+"""The higher limit for a step line, which needs each of its corners."""
 MAX_VALUES = 60_000
 IS_SINGLE_RUN = "is_single_run"
 FIELDS = {
@@ -54,7 +54,7 @@ FIELDS = {
     "single_runs": "runs",
     "outliers": "runs",
 }
-"""The field of each column of the table that has another name in the chart."""
+"""The chart's field for each column of the table that is renamed."""
 DOTS = LEGEND | {"symbolSize": 70, "symbolStrokeWidth": 1, "symbolFillColor": GREY}
 
 
@@ -64,7 +64,7 @@ class Encodings:
 
     whole: FigureTable
     room: int = MAX_LEVEL_LABELS
-    """The characters of labels that fit side by side below the chart."""
+    """The number of label characters that fit side by side below the chart."""
     max_dots: int = MAX_DOTS
     colours: Spec | None = None
     """Replaces the usual encodings of the colour."""
@@ -93,20 +93,28 @@ class Encodings:
 
     def _fields(self, rows: pd.DataFrame) -> pd.DataFrame:
         table = self.table
-        found = table.arrangement
+        arrangement = table.arrangement
         rows = rows.reset_index(drop=True)
         cells = rows["cell"].to_numpy()
         entries = rows["entry"].to_numpy()
-        columns: dict[str, Any] = {"label": np.array(found.layout.labels, dtype=object)[cells]}
+        columns: dict[str, Any] = {
+            "label": np.array(arrangement.layout.labels, dtype=object)[cells]
+        }
         columns["label"][rows["is_pooled"]] = ""
         for axis in table.factors:
-            codes = found.layout.codes[cells, axis]
-            for name, own in view_parts.columns_of(found.layout.factors[axis], axis).items():
-                if name[0] != "p" or axis in found.panels:
-                    columns[name] = np.array(own, dtype=None if name[0] == "c" else object)[codes]
-        if found.color is not None and len(found.colors) > 1:
-            columns[JOINED] = np.array(self._joined_colours, object)[found.color_codes[cells]]
-        colours = np.where(rows["is_neutral"], found.color_codes.max(), found.color_codes[cells])
+            codes = arrangement.layout.codes[cells, axis]
+            for name, values in view_parts.columns_of(
+                arrangement.layout.factors[axis], axis
+            ).items():
+                if name[0] != "p" or axis in arrangement.panels:
+                    columns[name] = np.array(values, dtype=None if name[0] == "c" else object)[
+                        codes
+                    ]
+        if arrangement.color is not None and len(arrangement.colors) > 1:
+            columns[JOINED] = np.array(self._joined_colours, object)[arrangement.color_codes[cells]]
+        colours = np.where(
+            rows["is_neutral"], arrangement.color_codes.max(), arrangement.color_codes[cells]
+        )
         columns[CURVE] = colours * len(table.entries) + entries
         columns[ENTRY] = np.array(self.entries, dtype=object)[entries]
         columns["is_theory"] = np.array([entry.is_theory for entry in table.entries])[entries]
@@ -115,7 +123,10 @@ class Encodings:
 
     @cached_property
     def _joined_colours(self) -> list[str]:
-        """The words for the colours of several factors. They are made of titles, which may have formulas."""
+        """The labels of colours that combine several factors.
+
+        They consist of titles, which may have formulas.
+        """
         color = self.table.arrangement.color
         assert color is not None
         return list(map(as_plain, texts_of(color)))
@@ -126,13 +137,15 @@ class Encodings:
         if table.kind != "boxes":  # whiskers are values of runs
             data = self._with_intervals(data, table.y_axis, "low", "high")
         data = self._of_kind(data)
-        flags = {name: own for name, own in self._flags_of_lone_values(data).items() if own.any()}
+        flags = {
+            name: mask for name, mask in self._flags_of_lone_values(data).items() if mask.any()
+        }
         if "has_own_dot" in flags:
             data["lone"] = data[ENTRY]
         return data.assign(**flags)
 
     def _flags_of_lone_values(self, data: pd.DataFrame) -> dict[str, pd.Series[bool]]:
-        """Return the rows that need a dot or a rule of their own, since no line or band reaches them."""
+        """Flag the rows that need a separate dot or rule, since no line or band reaches them."""
         if self.table.kind == "courses":
             return {
                 "has_own_dot": self._is_alone(data, "mean"),
@@ -153,9 +166,9 @@ class Encodings:
     def _is_alone(self, data: pd.DataFrame, field: str) -> pd.Series[bool]:
         """Return whether each row has a value, while its neighbours on its curve have none."""
         has_value = data[field].notna()
-        keys = [CURVE, *(f"c{k}" for k in self.table.arrangement.panels)]
+        keys = [CURVE, *(f"c{position}" for position in self.table.arrangement.panels)]
         of_curve = has_value.groupby([data[key] for key in keys], sort=False)
-        before, after = (of_curve.shift(n, fill_value=False) for n in (1, -1))
+        before, after = (of_curve.shift(shift, fill_value=False) for shift in (1, -1))
         return has_value & ~(before | after)
 
     def _with_intervals(self, data: pd.DataFrame, axis: Axis, *ends: str) -> pd.DataFrame:
@@ -185,48 +198,52 @@ class Encodings:
         return self._some_dots(data) if table.kind == "scatter" else data
 
     def _some_dots(self, data: pd.DataFrame) -> pd.DataFrame:
-        found = self.table.arrangement
-        assert found.x is not None
-        factor = found.layout.factors[found.x]
+        arrangement = self.table.arrangement
+        assert arrangement.x is not None
+        factor = arrangement.layout.factors[arrangement.x]
         if not has_axis(factor):
             data["trend_x"] = data["trend_x"].map(
                 dict(zip(factor.levels, texts_of(factor), strict=True))
             )
-        is_drawn = is_dot_drawn(len(found.layout.labels), self.max_dots)
+        is_drawn = is_dot_drawn(len(arrangement.layout.labels), self.max_dots)
         data["is_drawn"] = is_drawn[self.table.rows["cell"]]
-        data["is_trend"] = ~data.duplicated([ENTRY, "trend_x", *(f"c{k}" for k in found.panels)])
+        data["is_trend"] = ~data.duplicated(
+            [ENTRY, "trend_x", *(f"c{position}" for position in arrangement.panels)]
+        )
         return data[data["is_drawn"] | data["is_trend"] | (data["lost"] > 0)]
 
     @cached_property
     def entries(self) -> list[str]:
-        """The words for each entry."""
+        """The label of each entry."""
         return [as_plain(entry.label) for entry in self.table.entries]
 
     @cached_property
     def factors(self) -> dict[int, Spec]:
         """The encodings of the factors that have a role."""
-        found = self.table.arrangement
+        arrangement = self.table.arrangement
         return {
-            k: factor_parts(
-                found.color if found.color and found.colors == (k,) else found.layout.factors[k],
-                k,
-                is_grid=found.layout.is_grid,
-                axis=self.table.x_axis if k == found.x else None,
+            position: factor_parts(
+                arrangement.color
+                if arrangement.color and arrangement.colors == (position,)
+                else arrangement.layout.factors[position],
+                position,
+                is_grid=arrangement.layout.is_grid,
+                axis=self.table.x_axis if position == arrangement.x else None,
                 room=self.room,
             )
-            for k in found.shown
+            for position in arrangement.shown
         }
 
     @cached_property
     def styles(self) -> Spec:
-        """`color`, `dash`, `shape` and `offset`, whose keys list only what is drawn."""
+        """The encodings `color`, `dash`, `shape` and `offset`. Legends list only drawn values."""
         styles = self._all_styles()
         return styles | {name: self.with_key(styles[name]) for name in ("color", "dash", "shape")}
 
     def with_key(self, encoding: Spec) -> Spec:
-        """Return an encoding whose key leaves out the values without marks. The others keep their styles."""
-        every = encoding.get("scale", {}).get("domain")
-        if not every or not encoding.get("legend"):
+        """Return an encoding whose legend omits values without marks. Styles stay the same."""
+        domain = encoding.get("scale", {}).get("domain")
+        if not domain or not encoding.get("legend"):
             return encoding
         data = self.data
         field = encoding["field"]
@@ -234,19 +251,21 @@ class Encodings:
         has_mark = values > 0 if "top" in data else values.notna()
         is_coloured = field == ENTRY or ~data["is_neutral"].to_numpy()
         drawn = set(data[field][has_mark.to_numpy() & is_coloured].unique())
-        if drawn >= set(every):
+        if drawn >= set(domain):
             return encoding
-        listed = [value for value in every if value in drawn]
+        listed = [value for value in domain if value in drawn]
         return encoding | {"legend": encoding["legend"] | {"values": listed} if listed else None}
 
     def _all_styles(self) -> Spec:
-        """Several entries take whichever styles no factor has."""
-        found = self.table.arrangement
+        """Return the styles. Multiple entries take the styles that no factor uses."""
+        arrangement = self.table.arrangement
         styles: Spec = self.colours or NO_COLOUR
-        if self.colours is None and len(found.colors) == 1:
-            styles = self.factors[found.colors[0]]
-        elif self.colours is None and found.color is not None:
-            styles = named_colours(self._joined_colours, JOINED, as_plain(found.color.heading))
+        if self.colours is None and len(arrangement.colors) == 1:
+            styles = self.factors[arrangement.colors[0]]
+        elif self.colours is None and arrangement.color is not None:
+            styles = named_colours(
+                self._joined_colours, JOINED, as_plain(arrangement.color.heading)
+            )
         n_entries = len(self.entries)
         if n_entries == 1 or self.table.kind == "phases":
             return styles | {"shape": ONE_SHAPE}
@@ -255,11 +274,13 @@ class Encodings:
             "shape": self.by_entry(shapes(n_entries), DOTS),
             "offset": {"field": CURVE, "type": "ordinal", "scale": view_parts.BESIDE},
         }
-        if found.color is None:
+        if arrangement.color is None:
             colours = iter(palette(n_entries))
-            own = [GREY if entry.is_theory else next(colours) for entry in self.table.entries]
+            entry_colours = [
+                GREY if entry.is_theory else next(colours) for entry in self.table.entries
+            ]
             has_lines = self.table.kind in ("courses", "ecdf") or self.template == "curves"
-            return styles | {"color": self.by_entry(own, LEGEND if has_lines else DOTS)}
+            return styles | {"color": self.by_entry(entry_colours, LEGEND if has_lines else DOTS)}
         return styles
 
     def by_entry(self, styles: Sequence[object], legend: Spec = LEGEND) -> Spec:
@@ -272,7 +293,10 @@ class Encodings:
     def tooltip(self) -> list[Spec]:
         """The lines of a tooltip that name a mark."""
         layout = self.table.arrangement.layout
-        lines = [in_tooltip(f"t{k}", layout.factors[k].name) for k in sorted(self.table.factors)]
+        lines = [
+            in_tooltip(f"t{position}", layout.factors[position].name)
+            for position in sorted(self.table.factors)
+        ]
         return [*lines, in_tooltip(ENTRY, "of")] if len(self.entries) > 1 else lines
 
     @property

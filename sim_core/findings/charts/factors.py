@@ -25,9 +25,9 @@ def factor_charts(
     charts = {}
     if sweep is not None:
         # The report lets its reader draw any outcome alone. Files have metrics, as scripts expect.
-        found = [each for each in (*sweep.responses, *sweep.further) if each.shown]
-        plain = [each for each in found if not each.column.is_derived]
-        names[:0] = map(sweep.figure_of, plain[:2])
+        shown = [response for response in (*sweep.responses, *sweep.further) if response.shown]
+        underived = [response for response in shown if not response.column.is_derived]
+        names[:0] = map(sweep.figure_of, underived[:2])
         if sweep.figure == OUTCOMES:
             from quorumlab.sim_core.findings.charts.outcomes import outcomes_chart
 
@@ -39,7 +39,11 @@ def factor_charts(
 
 def _kinds(views: Views) -> Iterator[str]:
     """Yield the released kinds of chart: curves and a heat map for small grids, or else a panel for each factor."""
-    factors = sorted(views.layout.factors, key=lambda f: (f.is_number, len(f.levels)), reverse=True)
+    factors = sorted(
+        views.layout.factors,
+        key=lambda factor: (factor.is_number, len(factor.levels)),
+        reverse=True,
+    )
     sizes = [len(factor.levels) for factor in factors]
     has_axis = bool(factors) and factors[0].is_number and sizes[0] > 2
     is_small = len(sizes) <= 2 and math.prod(sizes) < 2 * len(views.layout.labels)
@@ -60,5 +64,5 @@ def named_chart(views: Views, name: str) -> FigureChart:
         return views.each_factor(metric)
     view = views.usual(metric)
     if kind == "map" and view.color is None:  # no other factor varies on the lines of the first
-        view = view._replace(color=next(k for k in views.axes_of(metric) if k != view.x))
+        view = view._replace(color=next(axis for axis in views.axes_of(metric) if axis != view.x))
     return views.chart(view._replace(kind="map" if kind == "map" else "curves"))

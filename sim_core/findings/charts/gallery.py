@@ -74,11 +74,22 @@ def drawings(parts: Iterable[Section]) -> Iterator[tuple[str, Drawing, Chart]]:
 def sections(
     points: Sequence[PointResult], report: Report | None, steps_of: StepsOf, views: Views
 ) -> Iterator[Section]:
-    """Yield the charts of an experiment. The first one shows its answer."""
+    """Yield the charts of an experiment. The first one shows its answer.
+
+    Args:
+        points: The results of the points.
+        report: The analysis of the experiment, if there is one.
+        steps_of: Provides the values of runs over steps, for the time courses.
+        views: The views of metrics over factors. Their source has the finished runs.
+    """
     source = views.source
     finished = source.finished
     meanings = source.meanings
-    drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
+    drawn = [
+        metric
+        for metric in metric_names(finished)
+        if any(_can_draw(record, metric) for record in finished)
+    ]
     shown = meanings.told(drawn)
     if not shown:
         return
@@ -87,17 +98,25 @@ def sections(
     compared = _compared(report) if report else []
     ranked = [metric for metric in compared or shown if metric in drawn]
     of_metrics = [metric for metric in ranked if metric not in meanings.added]
-    told = (
-        [sweep.lead.metric, *(r.metric for r in sweep.shown if r.has_finding)][:3] if sweep else []
+    headline_metrics = (
+        [sweep.lead.metric, *(response.metric for response in sweep.shown if response.has_finding)][
+            :3
+        ]
+        if sweep
+        else []
     )
 
     def choose(names: Sequence[str]) -> list[str]:
         main = meanings.main(names)
-        counts = [m for m in main if meanings.of(m).is_count]
-        lists = [m for m in main if m not in drawn][:2]  # series that have no final value
-        wanted = (*told, shown[0], *counts, *of_metrics[:2], *lists)
-        behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted)
-        return [name for name in dict.fromkeys(behind) if name is not None]
+        counts = [metric for metric in main if meanings.of(metric).is_count]
+        lists = [metric for metric in main if metric not in drawn][
+            :2
+        ]  # series that have no final value
+        wanted = (*headline_metrics, shown[0], *counts, *of_metrics[:2], *lists)
+        series_names = (
+            series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted
+        )
+        return [name for name in dict.fromkeys(series_names) if name is not None]
 
     over_time = DefaultCourses(replace(source, steps_of=steps_of), points, report, colours)
 
@@ -111,18 +130,21 @@ def sections(
 
     changes = change_steps(finished)
     if changes:
-        chart = over_time.parting([*told, *ranked[:1], *shown], changes)
+        chart = over_time.parting([*headline_metrics, *ranked[:1], *shown], changes)
         yield "The intervention", {INTERVENTION: chart} if chart else {}
     of_points = _of_points(source, shown, compared, report, colours)
     yield from chain(courses(), of_points) if sweep else chain(of_points, courses())
 
 
 def _compared(report: Report) -> list[str]:
-    """Return the compared metrics, the clearest first. Where verdicts are the answer, its outcomes lead."""
-    own = [*report.findings, *report.comparisons]
+    """Return the compared metrics, the clearest first.
+
+    If verdicts are the answer, the outcomes of that answer come before all other metrics.
+    """
+    comparisons = [*report.findings, *report.comparisons]
     if not report.is_sweep:
-        own[:0] = report.of_outcomes.findings
-    return list(dict.fromkeys(comparison.metric for comparison in own))
+        comparisons[:0] = report.of_outcomes.findings
+    return list(dict.fromkeys(comparison.metric for comparison in comparisons))
 
 
 def _of_points(
@@ -141,29 +163,34 @@ def _of_points(
         from quorumlab.sim_core.findings.charts.uncertainty import tornado_chart
 
         yield "Ranking", {"tornado": tornado_chart(first)}
-        yield "Factors", {f"tornado_{n}": tornado_chart(each) for n, each in enumerate(rest, 2)}
+        yield (
+            "Factors",
+            {f"tornado_{number}": tornado_chart(tornado) for number, tornado in enumerate(rest, 2)},
+        )
     elif report and report.rankings:
         yield "Ranking", {"ranking": standings(report.rankings[0], colours)}
     yield "Results", {"intervals": intervals(source, shown, colours)}
     yield from further
     if report:
         differences = {}
-        every = (*report.comparisons, *report.of_expressions)
+        comparisons = (*report.comparisons, *report.of_expressions)
         for metric in compared:
-            chart = effects([c for c in every if c.metric == metric], colours)
+            chart = effects(
+                [comparison for comparison in comparisons if comparison.metric == metric], colours
+            )
             if chart is not None:
                 differences[f"effects_{metric}"] = chart
         yield f"Differences from {report.baseline}", differences
 
 
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:
-    found = report.tradeoff
-    if found is not None:
+    tradeoff = report.tradeoff
+    if tradeoff is not None:
         from quorumlab.sim_core.findings.charts.tradeoffs import chances_by_price, plane
 
-        charts = {"tradeoff": plane(found, meanings, colours)}
-        if found.chances:
-            charts["chance_by_price"] = chances_by_price(found, meanings, colours)
+        charts = {"tradeoff": plane(tradeoff, meanings, colours)}
+        if tradeoff.chances:
+            charts["chance_by_price"] = chances_by_price(tradeoff, meanings, colours)
         yield "Trade-off", charts
     if report.uncertainty is not None:
         influences = report.uncertainty.influences
@@ -173,13 +200,19 @@ def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> It
             value_of_information,
         )
 
-        for metric in list(dict.fromkeys(each.metric for each in influences))[:MAX_METRICS]:
-            own = [each for each in influences if each.metric == metric]
-            charts[f"inputs_{metric}"] = shares_of_variance(own, colours)
-        valuable = [each for each in report.uncertainty.information if each.perfect]
-        for worth in valuable[:MAX_METRICS]:
-            charts[f"information_{worth.metric}"] = value_of_information(
-                worth, meanings.of(worth.metric)
+        for metric in list(dict.fromkeys(influence.metric for influence in influences))[
+            :MAX_METRICS
+        ]:
+            metric_influences = [
+                influence for influence in influences if influence.metric == metric
+            ]
+            charts[f"inputs_{metric}"] = shares_of_variance(metric_influences, colours)
+        valuable = [
+            information for information in report.uncertainty.information if information.perfect
+        ]
+        for information in valuable[:MAX_METRICS]:
+            charts[f"information_{information.metric}"] = value_of_information(
+                information, meanings.of(information.metric)
             )
         yield "Which input matters?", charts
 
@@ -212,8 +245,8 @@ def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:
             **series("variable:N", list(columns)),
         )  # fmt: skip
         charts.append(lines.properties(width=WIDTH, height=150))
-    name = alt.Title("Resources of the last command", subtitle=["sampled while it ran", *notes])
-    chart: alt.VConcatChart = alt.vconcat(*charts, title=name).resolve_scale(
+    heading = alt.Title("Resources of the last command", subtitle=["sampled while it ran", *notes])
+    chart: alt.VConcatChart = alt.vconcat(*charts, title=heading).resolve_scale(
         color="independent", strokeDash="independent"
     )
     return chart

@@ -1,6 +1,7 @@
-"""The Vega-Lite layers of each kind of table. They place rows, and compute no number.
+"""The Vega-Lite layers of each kind of table. They only position rows, and compute no values.
 
-The kinds that the report's explorer can draw too are filled in from the shared `view_parts.TEMPLATES`.
+The kinds that the report's explorer can also draw are filled in from the shared
+`view_parts.TEMPLATES`.
 """
 
 from __future__ import annotations
@@ -41,20 +42,23 @@ SQUARES = LEGEND | {"symbolType": "square", "symbolSize": 100, "symbolStrokeWidt
 def layers_of(placed: Encodings) -> Spec:
     """Return the `layer` and the `transform` of a table's chart."""
     table = placed.table
-    found: Spec = {"layer": [], "transform": []}
+    spec: Spec = {"layer": [], "transform": []}
     if table.kind in LAYERS and len(table.rows):
-        found["layer"] = LAYERS[table.kind](placed)
-        found["transform"] = view_parts.ROW_PER_RUN if table.kind == "boxes" else []
+        spec["layer"] = LAYERS[table.kind](placed)
+        spec["transform"] = view_parts.ROW_PER_RUN if table.kind == "boxes" else []
     elif len(table.rows):
-        found = _from_template(placed)
-    layers = found["layer"]
+        spec = _from_template(placed)
+    layers = spec["layer"]
     if "has_own_dot" in placed.data:
         layers = [*layers, *_lone_values(placed)]
     if table.run_rows is not None:
         no_runs = {"filter": f"!datum.{IS_SINGLE_RUN}"}
-        layers = [each | {"transform": [no_runs, *each["transform"]]} for each in layers]
+        layers = [
+            table_layer | {"transform": [no_runs, *table_layer["transform"]]}
+            for table_layer in layers
+        ]
         layers = [*_single_runs(placed), *layers]
-    return found | {"layer": layers}
+    return spec | {"layer": layers}
 
 
 def _from_template(placed: Encodings) -> Spec:
@@ -78,12 +82,12 @@ def _from_template(placed: Encodings) -> Spec:
     if table.rows["is_neutral"].any():
         neutral = view_parts.NEUTRAL_LAYERS[placed.template]
         template = template | {"layer": [*template["layer"], neutral]}
-    found: Spec = filled(template, parts)
-    return found
+    spec: Spec = filled(template, parts)
+    return spec
 
 
 def _lone_values(placed: Encodings) -> list[Spec]:
-    """Return the dots of values that no line reaches. Shapes stand in for the dashes of entries."""
+    """Return the dots of values that no line reaches. Shapes replace the dashes of entries."""
     table = placed.table
     x = _time(table) if table.kind == "courses" else placed.x["x"]
     dots: Spec = {"x": x, "y": number_encoding("mean", table.y_axis)}
@@ -99,11 +103,11 @@ def _lone_values(placed: Encodings) -> list[Spec]:
 
 
 def _shapes_beside_dashes(placed: Encodings) -> Spec:
-    """Return the shapes of the entries, with a key of their own."""
-    key = DOTS | {"values": placed.entries}
-    # With the same field or order as the dashes, the two keys would be merged.
+    """Return the shapes of the entries, with a separate legend."""
+    legend = DOTS | {"values": placed.entries}
+    # With the same field or order as the dashes, the two legends would be merged.
     scale = {"domain": placed.entries[::-1], "range": shapes(len(placed.entries))[::-1]}
-    return placed.by_entry([], key) | {"field": "lone", "scale": scale}
+    return placed.by_entry([], legend) | {"field": "lone", "scale": scale}
 
 
 def value_parts(axis: Axis, values: Sequence[float], *, shows_groups: bool) -> Spec:
@@ -116,7 +120,7 @@ def value_parts(axis: Axis, values: Sequence[float], *, shows_groups: bool) -> S
 
 
 def value_tooltip(name: str) -> list[Spec]:
-    """Return the lines of a tooltip that have a mean."""
+    """Return the tooltip lines for a mean and its number of runs."""
     return [number_in_tooltip("mean", f"mean {name}".strip()), in_tooltip("n", "number of runs")]
 
 
@@ -131,7 +135,7 @@ def _courses(placed: Encodings) -> list[Spec]:
     x = _time(table)
     y = number_encoding("mean", table.y_axis)
     colour = placed.styles["color"]
-    each = {"x": x, "detail": {"field": CURVE, "type": "nominal"}}
+    common = {"x": x, "detail": {"field": CURVE, "type": "nominal"}}
     line: Spec = {"interpolate": "step-after"} if table.clock else {}
     layers = []
     if table.shows_intervals:
@@ -141,11 +145,11 @@ def _courses(placed: Encodings) -> list[Spec]:
         for low, high in ends:
             band = {"y": y | {"field": low}, "y2": {"field": high}, "color": colour}
             mark = line | {"type": "area", "opacity": opacity}
-            layers.append(layer(mark, {"filter": "!datum.is_theory"}, **each, **band))
+            layers.append(layer(mark, {"filter": "!datum.is_theory"}, **common, **band))
             if "has_no_band" in placed.data:
                 rule = {"type": "rule", "opacity": 0.4}
                 layers.append(layer(rule, {"filter": "datum.has_no_band"}, x=x, **band))
-    curves = each | {"y": y, "strokeDash": placed.styles["dash"]}
+    curves = common | {"y": y, "strokeDash": placed.styles["dash"]}
     layers.append(layer(line | {"type": "line"}, IS_COLOURED, color=colour, **curves))
     if table.rows["is_neutral"].any():
         layers.append(layer({"type": "line"}, IS_NEUTRAL, color={"value": GREY}, **curves))
@@ -209,25 +213,35 @@ def _single_runs(placed: Encodings) -> list[Spec]:
     styles = placed.styles
     is_run = {"filter": f"datum.{IS_SINGLE_RUN}"}
     tooltip = [*placed.tooltip, in_tooltip("replicate", "replicate"), number_in_tooltip("mean", "value")]  # fmt: skip
-    own = {"y": number_encoding("mean", table.y_axis), "color": styles["color"], "tooltip": tooltip}
+    encoding = {
+        "y": number_encoding("mean", table.y_axis),
+        "color": styles["color"],
+        "tooltip": tooltip,
+    }
     dots = {"type": "point", "filled": True, "size": 26, "opacity": 0.5}
     if table.kind == "courses":
         line = {"type": "line", "strokeWidth": 1, "opacity": 0.45}
         line |= {"interpolate": "step-after"} if table.clock else {}
-        own["x"] = _time(table)
-        each = {"detail": {"field": "line", "type": "nominal"}, "strokeDash": styles["dash"]}
+        encoding["x"] = _time(table)
+        line_encoding = {
+            "detail": {"field": "line", "type": "nominal"},
+            "strokeDash": styles["dash"],
+        }
         count = {"joinaggregate": [{"op": "count", "as": "n_steps"}], "groupby": ["line"]}
         is_alone = {"filter": "datum.n_steps == 1"}
-        return [layer(line, is_run, **own, **each), layer(dots, is_run, count, is_alone, **own)]
+        return [
+            layer(line, is_run, **encoding, **line_encoding),
+            layer(dots, is_run, count, is_alone, **encoding),
+        ]
     if table.kind == "pairs":
         assert table.x_axis is not None
-        own["x"] = number_encoding("x", table.x_axis)
+        encoding["x"] = number_encoding("x", table.x_axis)
     else:
-        own |= {"x": placed.x["x"]} | ({"xOffset": styles["offset"]} if placed.template == "dots" else {})  # fmt: skip
+        encoding |= {"x": placed.x["x"]} | ({"xOffset": styles["offset"]} if placed.template == "dots" else {})  # fmt: skip
     shape = styles["shape"]
-    if placed.template == "curves" and len(table.rows):  # the key of the entries shows lines
+    if placed.template == "curves" and len(table.rows):  # the legend of the entries shows lines
         shape = _shapes_beside_dashes(placed) if placed.has_only_dashes else view_parts.ONE_SHAPE
-    return [layer(dots, is_run, shape=shape, **own)]
+    return [layer(dots, is_run, shape=shape, **encoding)]
 
 
 def _areas(placed: Encodings) -> list[Spec]:
@@ -243,24 +257,28 @@ def _bars(placed: Encodings) -> list[Spec]:
 
 
 def _boxes(placed: Encodings) -> list[Spec]:
-    found = placed.table.arrangement
-    assert found.x is not None
+    arrangement = placed.table.arrangement
+    assert arrangement.x is not None
     y = number_encoding("q1", placed.table.y_axis)
     place = {"x": placed.x["across"], "xOffset": placed.styles["offset"]}
-    own = place | {"color": placed.styles["color"]}
+    encoding = place | {"color": placed.styles["color"]}
     numbers = [number_in_tooltip(name, name) for name in ("low", "q1", "median", "q3", "high")]
-    n_boxes = len(found.layout.factors[found.x].levels) * (found.color_codes.max() + 1)
-    width = min(MAX_BOX_WIDTH, 0.55 * view_parts.SIZES[len(found.panels)][0] / int(n_boxes))
+    n_boxes = len(arrangement.layout.factors[arrangement.x].levels) * (
+        arrangement.color_codes.max() + 1
+    )
+    width = min(MAX_BOX_WIDTH, 0.55 * view_parts.SIZES[len(arrangement.panels)][0] / int(n_boxes))
     whisker = {"type": "rule", "strokeWidth": 1}
-    # A thick rule is centred on its place like the whisker, which a bar beside others is not.
+    # A thick rule is centred on its position like the whisker. A bar beside other bars is not.
     box = {"type": "rule", "strokeWidth": width, "opacity": 0.85}
     median = {"type": "point", "filled": True, "size": 36, "opacity": 1}
     median |= {"fill": PAPER, "stroke": BLACK, "strokeWidth": 1}
     return [
-        layer(whisker, IS_MARK, y=y | {"field": "low"}, y2={"field": "high"}, **own),
-        layer(box, IS_MARK, y=y, y2={"field": "q3"}, tooltip=[*placed.tooltip, *numbers], **own),
+        layer(whisker, IS_MARK, y=y | {"field": "low"}, y2={"field": "high"}, **encoding),
+        layer(
+            box, IS_MARK, y=y, y2={"field": "q3"}, tooltip=[*placed.tooltip, *numbers], **encoding
+        ),
         layer(median, IS_MARK, y=y | {"field": "median"}, **place),
-        layer({"type": "circle", "size": 16}, IS_RUN, y=y | {"field": "run"}, **own),
+        layer({"type": "circle", "size": 16}, IS_RUN, y=y | {"field": "run"}, **encoding),
     ]
 
 
@@ -275,7 +293,7 @@ def _ecdf(placed: Encodings) -> list[Spec]:
         detail={"field": CURVE, "type": "nominal"},
         color=placed.styles["color"],
         strokeDash=placed.styles["dash"],
-        tooltip=[*placed.tooltip, *(number_in_tooltip(n, n) for n in ("value", "share"))],
+        tooltip=[*placed.tooltip, *(number_in_tooltip(name, name) for name in ("value", "share"))],
     )
     return [curves]
 

@@ -1,4 +1,4 @@
-"""Name the origin of a figure inside its file, where it stays when the file is copied."""
+"""Record the origin of a figure inside its file, so that copies of the file keep it."""
 
 from __future__ import annotations
 
@@ -18,12 +18,15 @@ def svg_with_title(svg: str, title: str) -> str:
 def png_with_title(png: bytes, title: str) -> bytes:
     """Return a PNG with a chunk of international text."""
     chunk = b"iTXtTitle\0\0\0\0\0" + title.encode(errors="replace")
-    whole = struct.pack(">I", len(chunk) - 4) + chunk + struct.pack(">I", zlib.crc32(chunk))
-    return png[:END_OF_PNG_HEADER] + whole + png[END_OF_PNG_HEADER:]
+    framed_chunk = struct.pack(">I", len(chunk) - 4) + chunk + struct.pack(">I", zlib.crc32(chunk))
+    return png[:END_OF_PNG_HEADER] + framed_chunk + png[END_OF_PNG_HEADER:]
 
 
 def pdf_with_title(pdf: bytes, title: str) -> bytes:
-    """Return a PDF with a title, as an appended update. Importing a library for it takes longer than all figures."""
+    """Return a PDF with a title, which is appended as an update.
+
+    Importing a PDF library for this would take longer than drawing all figures.
+    """
     trailer = pdf[pdf.rindex(b"trailer") :].decode("latin-1")
     size, root, previous = (
         re.findall(pattern, trailer)[0]

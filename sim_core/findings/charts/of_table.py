@@ -40,19 +40,22 @@ def chart_of(tables: Sequence[FigureTable]) -> FigureChart:
     if len(tables) == 1:
         return FigureChart(Placement(tables[0]).chart(), tables)
     # Each outcome has its own range of shades, and each category its own values.
-    own = ["fill"]
+    independent = ["fill"]
     placements = [Placement(table) for table in tables]
-    has_own_key = any(len(table.entries) > 1 or not table.arrangement.colors for table in tables)
-    if has_own_key or any(placed.styles != placements[0].styles for placed in placements):
-        own += ["color", "strokeDash", "shape"]
+    has_own_legend = any(len(table.entries) > 1 or not table.arrangement.colors for table in tables)
+    if has_own_legend or any(placed.styles != placements[0].styles for placed in placements):
+        independent += ["color", "strokeDash", "shape"]
     panels: list[Any] = [placed.chart() for placed in placements]
     n_columns = 1 if any(table.arrangement.panels for table in tables) else 2
-    resolve = {"scale": dict.fromkeys(own, "independent")}
+    resolve = {"scale": dict.fromkeys(independent, "independent")}
     return FigureChart(alt.concat(*panels, columns=n_columns, resolve=resolve), tables)
 
 
 def _on_titled_scales(table: FigureTable) -> list[str]:
-    """Return a note on each logarithmic axis that has a study's title, to which nothing is added."""
+    """Return a note for each logarithmic axis that has a study's title.
+
+    Such a title is shown unchanged, without a mention of the scale.
+    """
     axes = {"colour scale" if table.kind == "map" else "vertical axis": table.y_axis}
     if table.x_axis is not None and table.kind not in ("map", "phases", "columns"):
         axes["horizontal axis"] = table.x_axis
@@ -75,11 +78,11 @@ class Placement(Encodings):
         """Return the chart without its data."""
         table = self.table
         subtitle = [*map(as_plain, table.notes), *_on_titled_scales(table)]
-        whole: Spec = {"title": {"text": as_plain(table.title), "subtitle": subtitle}}
-        whole |= layers_of(self)
-        layers = whole.pop("layer")
+        spec: Spec = {"title": {"text": as_plain(table.title), "subtitle": subtitle}}
+        spec |= layers_of(self)
+        layers = spec.pop("layer")
         n_cells = len(table.arrangement.layout.labels)
         if table.kind == "scatter" and n_cells > self.max_dots:
             subtitle.append(f"{self.max_dots:,} of the {n_cells:,} dots are drawn")
         panels = [self.factors[axis] for axis in table.arrangement.panels]
-        return in_panels(whole, [*below, *layers], panels)
+        return in_panels(spec, [*below, *layers], panels)

@@ -1,7 +1,7 @@
 """The first figure of a sweep with several outcomes: a panel for each, as in a paper.
 
 All panels have the same factor on their horizontal axis and the same colours, so that a reader
-learns the key once. The entries of one dictionary share a panel. If a third factor matters, each
+learns the legend once. The entries of one dictionary share a panel. If a third factor matters, each
 outcome gets a row, with a panel for each value of that factor.
 """
 
@@ -34,7 +34,7 @@ MAX_MAPS = 9
 MAX_LEVEL_LABELS = 24
 """Characters that fit side by side below a panel. Longer labels are slanted."""
 MAX_IN_ROW = 5
-"""The most values of a third factor that get panels of their own. More are averaged."""
+"""The maximum number of values of a third factor that get separate panels. More are averaged."""
 SECOND_TITLES = {
     Statistic.SPREAD: ": spread",
     Statistic.PEAK: ": peak",
@@ -56,40 +56,46 @@ def outcomes_chart(views: Views, sweep: Sweep) -> FigureChart:
         axis
         for axis in view.panels[:1]
         if len(factors[axis].levels) <= MAX_IN_ROW
-        and (axis in apart or any(each.weight(factors[axis].name) for each in sweep.shown))
+        and (axis in apart or any(response.weight(factors[axis].name) for response in sweep.shown))
     ]
     view = view._replace(panels=tuple(rows))
-    panels = (sweep.panels if view.kind == "curves" else [[each] for each in sweep.shown])[
+    panels = (sweep.panels if view.kind == "curves" else [[response] for response in sweep.shown])[
         :MAX_MAPS
     ]
-    tables = [_table(views, view, own) for own in panels]
-    charts = [_panel(table, ascii_lowercase[place]) for place, table in enumerate(tables)]
+    tables = [_table(views, view, responses) for responses in panels]
+    charts = [_panel(table, ascii_lowercase[index]) for index, table in enumerate(tables)]
     n_columns = 1 if rows else 2 if len(charts) in (2, 4) else 3
-    own: dict[str, Any] = {"fill": "independent"}
-    found = tables[0].arrangement
-    if not found.colors or any(len(each) > 1 for each in panels):
-        own |= dict.fromkeys(("color", "strokeDash", "shape"), "independent")
+    scales: dict[str, Any] = {"fill": "independent"}
+    arrangement = tables[0].arrangement
+    if not arrangement.colors or any(len(responses) > 1 for responses in panels):
+        scales |= dict.fromkeys(("color", "strokeDash", "shape"), "independent")
     title = {
-        "text": as_plain(f"Results by {some([factors[k].heading for k in found.shown])}"),
+        "text": as_plain(
+            f"Results by {some([factors[axis].heading for axis in arrangement.shown])}"
+        ),
         "subtitle": list(map(printable, [_note(tables), *tables[0].notes[1:]])),
         "offset": 14,
     }
     chart = alt.ConcatChart(
-        concat=charts, columns=n_columns, title=title, spacing=28, resolve={"scale": own}
+        concat=charts, columns=n_columns, title=title, spacing=28, resolve={"scale": scales}
     )
     return FigureChart(chart, tables)
 
 
 def _note(tables: Sequence[FigureTable]) -> str:
-    """Return what the marks of all panels mean."""
+    """Return a note that explains the marks of all panels."""
     first = tables[0]
-    found = first.arrangement
-    note = f"means over {found.names(found.averaged)}" if first.rows["is_pooled"].any() else "means"
+    arrangement = first.arrangement
+    note = (
+        f"means over {arrangement.names(arrangement.averaged)}"
+        if first.rows["is_pooled"].any()
+        else "means"
+    )
     if first.kind == "scatter":
         note = "dots: points; line: mean"
     if any(table.shows_intervals for table in tables):
-        assert found.x is not None
-        marks = "bands" if found.layout.factors[found.x].is_number else "lines"
+        assert arrangement.x is not None
+        marks = "bands" if arrangement.layout.factors[arrangement.x].is_number else "lines"
         note += f"; {marks}: 95 % intervals"
     if any("single_runs" in table.rows for table in tables):
         note += "; small dots: runs"
@@ -97,14 +103,16 @@ def _note(tables: Sequence[FigureTable]) -> str:
 
 
 def _table(views: Views, view: View, responses: Sequence[Response]) -> FigureTable:
-    """Return the table of one panel, with the words for that panel."""
+    """Return the table of one panel, with that panel's title and axis name."""
     first = responses[0]
     entries = []
     if len(responses) > 1 and first.family is not None:
         entries = [
-            Entry(each.metric, each.column.outcome.metric.removeprefix(f"{first.family[0]}."))
-            for each in responses
-            if each.column.outcome
+            Entry(
+                response.metric, response.column.outcome.metric.removeprefix(f"{first.family[0]}.")
+            )
+            for response in responses
+            if response.column.outcome
         ]
     table = views.table(view._replace(metric=first.metric), entries)
     title = table.title
@@ -119,7 +127,7 @@ def _table(views: Views, view: View, responses: Sequence[Response]) -> FigureTab
         title += SECOND_TITLES.get(first.column.outcome.statistic, "")
     if first.column.is_last_step and not first.column.is_derived:
         axis = replace(axis, name=_with_unit("value at the last step", first.column.meaning.unit))
-    if axis.scale == "linear" and not any(each.has_finding for each in responses):
+    if axis.scale == "linear" and not any(response.has_finding for response in responses):
         axis = replace(axis, has_zero=True)  # a tight axis would make noise look large
     return replace(table, title=title, y_axis=axis)
 

@@ -47,8 +47,10 @@ VERDICTS = {
 
 
 def evenly(labels: Sequence[str], n: int) -> list[str]:
-    """Return at most `n` labels at even distances, with the first and the last."""
-    return [labels[round(k)] for k in np.linspace(0, len(labels) - 1, min(n, len(labels)))]
+    """Return at most `n` evenly spaced labels, including the first and the last."""
+    return [
+        labels[round(position)] for position in np.linspace(0, len(labels) - 1, min(n, len(labels)))
+    ]
 
 
 def _most_points(colours: Colours) -> int:
@@ -58,12 +60,14 @@ def _most_points(colours: Colours) -> int:
 def intervals(source: Source, metrics: Sequence[str], colours: Colours) -> alt.TopLevelMixin:
     """Return mean, interval and single values of each point's runs, a panel for each metric."""
     runs: Sequence[RunRecord] = source.finished
-    every = list(dict.fromkeys(run.label for run in runs))
-    labels = every
+    all_labels = list(dict.fromkeys(run.label for run in runs))
+    labels = all_labels
     meanings = meanings_of(runs)
     if colours.are_alike or meanings.outcomes:  # the answer names the constants
-        metrics = [m for m in metrics if len({run.metrics.get(m) for run in runs}) > 1] or metrics
-    if len(every) > _most_points(colours):
+        metrics = [
+            metric for metric in metrics if len({run.metrics.get(metric) for run in runs}) > 1
+        ] or metrics
+    if len(all_labels) > _most_points(colours):
         ordered = values_of(runs, metrics[0]).groupby("label")["value"].mean().sort_values()
         labels = evenly(ordered.index.tolist(), _most_points(colours))
     has_draws = all(run.drawn for run in runs)
@@ -74,24 +78,26 @@ def intervals(source: Source, metrics: Sequence[str], colours: Colours) -> alt.T
         values = values_of(runs, metric)
         dots = values.groupby("label").head(MAX_DOTS)
         means = _means(source, metric, labels, is_never_negative=values["value"].min() >= 0)
-        both = pd.concat([means, dots])
-        parts.append(both.assign(title=title if titles.count(title) == 1 else metric))
+        means_and_dots = pd.concat([means, dots])
+        parts.append(means_and_dots.assign(title=title if titles.count(title) == 1 else metric))
     table = pd.concat(parts).dropna(subset=["mean", "value"], how="all")
     row = alt.Y("label:N", sort=labels, title=None).axis(grid=False, ticks=False, domain=False)
     table["colour"] = table["label"].map(colours.__getitem__)
     base = alt.Chart().encode(row, alt.Color("colour:N", scale=None))
-    across = alt.X("mean:Q", title=None).scale(zero=False, nice=False, padding=8).axis(tickCount=3)
+    x_encoding = (
+        alt.X("mean:Q", title=None).scale(zero=False, nice=False, padding=8).axis(tickCount=3)
+    )
     layers = [
         base.mark_circle(size=18, opacity=0.35, yOffset=7).encode(alt.X("value:Q")),
         base.mark_rule(yOffset=-3).encode(alt.X("low:Q"), alt.X2("high")),
-        base.mark_circle(size=70, opacity=1, yOffset=-3).encode(across),
+        base.mark_circle(size=70, opacity=1, yOffset=-3).encode(x_encoding),
     ]
     panel = alt.layer(*layers, data=table).properties(width=165, height=ROW * len(labels))
-    kind, what = ("range", "draws") if has_draws else ("interval", "runs")
-    single = f"single {what}" if len(dots) == len(values) else f"the first {MAX_DOTS} {what}"
+    kind, noun = ("range", "draws") if has_draws else ("interval", "runs")
+    single = f"single {noun}" if len(dots) == len(values) else f"the first {MAX_DOTS} {noun}"
     notes = [f"mean with 95 % {kind}", f"small dots: {single}"]
-    if len(labels) < len(every):
-        notes.append(f"{len(labels)} of {len(every)} points, from the lowest to the highest")
+    if len(labels) < len(all_labels):
+        notes.append(f"{len(labels)} of {len(all_labels)} points, from the lowest to the highest")
     columns = math.ceil(len(metrics) / math.ceil(len(metrics) / 5))
     chart: alt.FacetChart = (
         panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=columns)
@@ -108,14 +114,18 @@ def intervals(source: Source, metrics: Sequence[str], colours: Colours) -> alt.T
 def _means(
     source: Source, metric: str, labels: Sequence[str], *, is_never_negative: bool
 ) -> pd.DataFrame:
-    """Return the mean of some points, with the range of their draws or else its interval."""
+    """Return the means of some points, each with the range of its draws or else its interval."""
     means = source.means(metric)
     rows = []
     for label in labels:
-        found = means[label]
-        has_range = found.range_low is not None
-        ends = (found.range_low, found.range_high) if has_range else (found.ci_low, found.ci_high)
-        rows.append((found.mean, *ends))
+        estimate = means[label]
+        has_range = estimate.range_low is not None
+        ends = (
+            (estimate.range_low, estimate.range_high)
+            if has_range
+            else (estimate.ci_low, estimate.ci_high)
+        )
+        rows.append((estimate.mean, *ends))
     mean, low, high = drawable(np.array(rows, dtype=float)).T
     if is_never_negative:
         low = low.clip(min=0)
@@ -128,14 +138,14 @@ def _means(
 def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevelMixin | None:
     """Return the differences of points from a baseline in one metric, with intervals and verdicts.
 
-    None where no difference is defined or all are zero.
+    Return None if no difference is defined, or if all differences are zero.
     """
     columns = ["point", "difference", "low", "high", "band", "text", "colour", "shape", "fill"]
     rows = [
-        (c.point, found.difference, *(c.spread or (found.ci_low, found.ci_high))[:2], c.smallest_effect or 0.0, short_verdict(c), colours[c.point], shape, colours[c.point] if is_filled else PAPER)
-        for c in most_significant(comparisons, _most_points(colours))
-        if (found := c.found).difference is not None
-        for shape, is_filled in [VERDICTS[c.verdict]]
+        (comparison.point, estimate.difference, *(comparison.spread or (estimate.ci_low, estimate.ci_high))[:2], comparison.smallest_effect or 0.0, short_verdict(comparison), colours[comparison.point], shape, colours[comparison.point] if is_filled else PAPER)
+        for comparison in most_significant(comparisons, _most_points(colours))
+        if (estimate := comparison.found).difference is not None
+        for shape, is_filled in [VERDICTS[comparison.verdict]]
     ]  # fmt: skip
     table = pd.DataFrame(rows, columns=columns).astype(dict.fromkeys(columns[1:5], float))
     table = table.assign(**{name: drawable(table[name]) for name in columns[1:5]})
@@ -177,17 +187,19 @@ def standings(ranking: Ranking, colours: Colours) -> alt.TopLevelMixin:
     table = pd.DataFrame(shown).assign(
         text=[f"{mean}: {status}" for _, _, mean, _, status in ranking_rows(ranking)[:MAX_RANKS]],
         colour=[colours[standing.label] for standing in shown],
-        fill=[colours[s.label] if s.can_be_best else PAPER for s in shown],
+        fill=[colours[standing.label] if standing.can_be_best else PAPER for standing in shown],
     )
     table = table.assign(**{name: drawable(table[name]) for name in ("behind", "low", "high")})
     row = alt.Y("label:N", sort=list(table["label"]), title=None)
     base = alt.Chart(table).encode(row.axis(grid=False, ticks=False, domain=False))
     colour = alt.Color("colour:N", scale=None)
-    across = alt.X("behind:Q", title=f"difference from {shown[0].label}").scale(padding=10)
+    x_encoding = alt.X("behind:Q", title=f"difference from {shown[0].label}").scale(padding=10)
     layers = [
         alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(0)),
         base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
-        base.mark_point(size=80, opacity=1).encode(across, colour, alt.Fill("fill:N", scale=None)),
+        base.mark_point(size=80, opacity=1).encode(
+            x_encoding, colour, alt.Fill("fill:N", scale=None)
+        ),
         base.mark_text(align="left", dx=8).encode(alt.XValue(340), text="text:N"),  # type: ignore[no-untyped-call]
     ]
     kind = "unadjusted intervals" if shown[0].chance_best is None else "their ranges"

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class FigureChart(NamedTuple):
-    """A chart with the tables that it has placed."""
+    """A chart with the tables that it shows."""
 
     chart: alt.TopLevelMixin
     tables: Sequence[FigureTable]

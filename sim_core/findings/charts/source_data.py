@@ -18,8 +18,8 @@ def csv_of(chart: Chart) -> str:
     """Return the tables of a figure, or the data of another chart's layers, one below the other."""
     if isinstance(chart, FigureChart):
         return csv_of_frames([table.to_frame() for table in chart.tables])
-    own = {id(frame): frame for frame in _frames(chart)}.values()
-    return csv_of_frames([], *(frame.drop(columns=STYLES, errors="ignore") for frame in own))
+    frames = {id(frame): frame for frame in _frames(chart)}.values()
+    return csv_of_frames([], *(frame.drop(columns=STYLES, errors="ignore") for frame in frames))
 
 
 def csv_of_frames(tables: Sequence[pd.DataFrame], *others: pd.DataFrame) -> str:
@@ -45,7 +45,11 @@ def _cells(column: pd.Series[Any]) -> list[Any]:
 
 
 class NumberList(list[float]):
-    """Numbers in one cell. As a string, a list that begins with a minus would get a spreadsheet's apostrophe."""
+    """Numbers in one cell.
+
+    If it were a string, a list that begins with a minus would be escaped with an apostrophe for
+    spreadsheets.
+    """
 
     def __str__(self) -> str:
         return " ".join(map(str, self))

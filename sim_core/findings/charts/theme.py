@@ -1,4 +1,4 @@
-"""What all charts share: the theme, colours and line styles, and rendering."""
+"""The shared parts of all charts: the theme, colours and line styles, and rendering."""
 
 from __future__ import annotations
 
@@ -73,23 +73,28 @@ CONFIG: dict[str, Any] = {
 
 def cycled_dashes(n: int) -> list[list[int]]:
     """Return line styles for `n` curves that differ in their colour too."""
-    return [DASHES[place % len(DASHES)] for place in range(n)]
+    return [DASHES[index % len(DASHES)] for index in range(n)]
 
 
 def dashes(n: int) -> list[list[int]]:
-    """Return `n` different line styles. Those after the usual ones are a dash with ever more dots."""
-    return [*DASHES[:n], *([9, 4, *[1, 4] * (k + 2)] for k in range(n - len(DASHES)))]
+    """Return `n` different line styles. Beyond `DASHES`, each is a dash with one more dot."""
+    return [*DASHES[:n], *([9, 4, *[1, 4] * (index + 2)] for index in range(n - len(DASHES)))]
 
 
 def shapes(n: int) -> list[str]:
-    """Return `n` different shapes of dots. Those after Vega's own are stars with ever more points."""
-    return [*SHAPES[:n], *(_star(k + 3) for k in range(n - len(SHAPES)))]
+    """Return `n` different marker shapes. Beyond `SHAPES`, each is a star with one more point."""
+    return [*SHAPES[:n], *(_star(index + 3) for index in range(n - len(SHAPES)))]
 
 
 def _star(n_points: int) -> str:
-    corners = ((math.pi * k / n_points, 0.4 if k % 2 else 1.2) for k in range(2 * n_points))
-    places = (f"{r * math.sin(angle):.2f},{-r * math.cos(angle):.2f}" for angle, r in corners)
-    return f"M{'L'.join(places)}Z"
+    corners = (
+        (math.pi * index / n_points, 0.4 if index % 2 else 1.2) for index in range(2 * n_points)
+    )
+    coordinates = (
+        f"{radius * math.sin(angle):.2f},{-radius * math.cos(angle):.2f}"
+        for angle, radius in corners
+    )
+    return f"M{'L'.join(coordinates)}Z"
 
 
 class Colours:
@@ -98,7 +103,7 @@ class Colours:
     def __init__(self, labels: Iterable[str], *, are_alike: bool = False) -> None:
         """`labels` are all points, in their order. With `are_alike`, they differ only as curves."""
         self.are_alike = are_alike
-        self._places = {label: place for place, label in enumerate(dict.fromkeys(labels))}
+        self._places = {label: index for index, label in enumerate(dict.fromkeys(labels))}
 
     @cached_property
     def _palette(self) -> list[str]:
@@ -113,8 +118,10 @@ class Colours:
 
     def styles(self, labels: Sequence[str]) -> tuple[list[str], list[list[int]]]:
         """Return the colours and the line styles of some of the points as curves."""
-        places = [self._places[label] for label in labels]
-        return [self._palette[k] for k in places], [DASHES[k % len(DASHES)] for k in places]
+        indices = [self._places[label] for label in labels]
+        return [self._palette[index] for index in indices], [
+            DASHES[index % len(DASHES)] for index in indices
+        ]
 
 
 def series(shorthand: str, names: Sequence[str], title: str | None = None) -> dict[str, Any]:
@@ -153,10 +160,12 @@ class Picture:
         `origin` goes into their metadata.
         """
         title = f"{self.name}: {origin}" if origin else self.name
-        return {self.name + each: self.content(each, title) for each in (".svg", ".png", ".pdf")}
+        return {
+            self.name + suffix: self.content(suffix, title) for suffix in (".svg", ".png", ".pdf")
+        }
 
     def content(self, suffix: str, title: str = "") -> str | bytes:
-        """Return the file in one of those formats. `title` goes into its metadata."""
+        """Return the content of an SVG, PNG or PDF file. `title` goes into its metadata."""
         title = title or self.name
         if suffix == ".png":
             return png_with_title(as_png(self.svg), title)
@@ -194,27 +203,32 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
 
 
 def drawing_of(name: str, chart: alt.TopLevelMixin) -> Drawing:
-    """Return what is needed to draw a chart; its title and subtitle become the description."""
+    """Return a chart as a `Drawing`. Its title and subtitle become the description."""
     spec = _specification(chart)
     title = spec.get("title", name)
     title = title if isinstance(title, dict) else {"text": title}
     description = f"{title['text']}: {', '.join(title.get('subtitle', []))}"
     text = json.dumps(spec, ensure_ascii=False).encode(errors="replace").decode()
-    text = re.sub(CONTROL, lambda found: found[1] or "\ufffd", text)
+    text = re.sub(CONTROL, lambda match: match[1] or "\ufffd", text)
     kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
     return Drawing(name, text, f'class="{kind}" role="img" aria-label="{escape(description)}"')
 
 
 def _with_own_ids(svg: str) -> str:
-    """Name gradients by their content. Vega counts them, so their ids would differ each time, and clash in a page."""
-    for counted, content in re.findall(r'<linearGradient id="(\w+)"(.*?)</linearGradient>', svg):
-        own = f"shades-{zlib.crc32(content.encode()):x}"
-        svg = svg.replace(f'id="{counted}"', f'id="{own}"').replace(f"#{counted})", f"#{own})")
+    """Name gradients by their content.
+
+    Vega numbers them, so their IDs would differ each time, and clash within a page.
+    """
+    for vega_id, content in re.findall(r'<linearGradient id="(\w+)"(.*?)</linearGradient>', svg):
+        content_id = f"shades-{zlib.crc32(content.encode()):x}"
+        svg = svg.replace(f'id="{vega_id}"', f'id="{content_id}"').replace(
+            f"#{vega_id})", f"#{content_id})"
+        )
     return svg
 
 
 def without_row_limit(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
-    """Return a chart that Altair shows however large it is. It limits data frames, but not plain rows."""
+    """Return a chart that Altair shows at any size. Only data frames have a row limit."""
     try:
         chart.to_dict(validate=False)
     except alt.MaxRowsError:

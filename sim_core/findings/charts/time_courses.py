@@ -37,7 +37,7 @@ MAX_SERIES = 4
 MAX_POINTS = 8
 MAX_ON_LINE = 10
 LEAD_IN = 5
-"""The chart of an intervention shows at least so many steps before the change."""
+"""The chart of an intervention shows at least this many steps before the change."""
 SIZE = {"width": 400, "height": 220}
 
 
@@ -60,7 +60,7 @@ class DefaultCourses:
     colours: Colours
 
     def means(self, choose: Callable[[Sequence[str]], Sequence[str]]) -> dict[str, Chart]:
-        """Return a chart for each of the series that a function chooses among all."""
+        """Return a chart for each series that `choose` selects from the names of all series."""
         curves = self._curves()
         tables = self._tables(curves, choose(series_names(self.source, curves.labels)))
         return {f"curve_{name}": self._chart(table) for name, table in tables.items()}
@@ -90,15 +90,18 @@ class DefaultCourses:
         return charts
 
     def parting(self, metrics: Sequence[str], changes: Sequence[int]) -> FigureChart | None:
-        """Return the series behind some metrics, each in a panel with a line at each intervention's step.
+        """Return the series behind some metrics, each in a panel with a line at each intervention.
 
-        Most of the warm-up is left out. It is the same for all, and its transient would set the scale.
+        Most of the warm-up is left out. It is the same for all points, and its transient would set
+        the scale.
         """
         source = self.source
         curves = self._curves("intervention.")
         series = series_names(source, curves.labels)
-        behind = (series_behind(m, series, has_cost=source.meanings.has_cost) for m in metrics)
-        names = [name for name in dict.fromkeys(behind) if name is not None][:MAX_SERIES]
+        metric_series = (
+            series_behind(metric, series, has_cost=source.meanings.has_cost) for metric in metrics
+        )
+        names = [name for name in dict.fromkeys(metric_series) if name is not None][:MAX_SERIES]
         runs = (run for run in source.finished if run.label in curves.labels)
         end = max((run.details.get(LENGTH, run.horizon) for run in runs), default=0)
         begin = changes[0] - max(LEAD_IN, (end - changes[0]) // 2) if end > changes[0] else 0
@@ -135,36 +138,45 @@ class DefaultCourses:
             return {}
         color = self.source.words.titled(curves.color)
         layout = Layout(tuple(curves.labels), (color,), True, True)
-        found = replace(arrange(layout, None, [0]), notes=(curves.note,))
-        return courses_of(self.source, found, names, begin)
+        arrangement = replace(arrange(layout, None, [0]), notes=(curves.note,))
+        return courses_of(self.source, arrangement, names, begin)
 
     def _chart(self, table: FigureTable, *below: Spec) -> FigureChart:
-        found = table.arrangement
-        is_by_point = found.color is not None and found.color.values == found.layout.labels
-        is_by_point = is_by_point and not found.layout.factors[0].titles_of_values
+        arrangement = table.arrangement
+        is_by_point = (
+            arrangement.color is not None and arrangement.color.values == arrangement.layout.labels
+        )
+        is_by_point = is_by_point and not arrangement.layout.factors[0].titles_of_values
         placed = Placement(
-            table, colours=self._of_points(found.layout.labels) if is_by_point else None
+            table, colours=self._of_points(arrangement.layout.labels) if is_by_point else None
         )
         return FigureChart(as_chart(placed.specification(*below) | SIZE, placed.data), [table])
 
     def _of_points(self, labels: Sequence[str], *, has_legend: bool = True) -> Spec:
         """Return the encodings that give each point the colour that it has in the other charts."""
-        found = named_colours(list(map(printable, labels)), "t0", None)
+        encodings = named_colours(list(map(printable, labels)), "t0", None)
         for name, styles in zip(("color", "dash"), self.colours.styles(labels), strict=True):
-            found[name] = found[name] | {"scale": found[name]["scale"] | {"range": styles}}
+            encodings[name] = encodings[name] | {
+                "scale": encodings[name]["scale"] | {"range": styles}
+            }
             if not has_legend:
-                found[name]["legend"] = None
-        return found
+                encodings[name]["legend"] = None
+        return encodings
 
 
 def _clearest_points(points: Sequence[PointResult], report: Report | None) -> list[str]:
     """Return the labels to plot: the baseline and the points with the smallest p-values."""
-    labels = [point.label for point in points if any(i.n for i in point.intervals.values())]
+    labels = [
+        point.label for point in points if any(interval.n for interval in point.intervals.values())
+    ]
     if report is None or len(labels) <= MAX_POINTS:
         return labels[:MAX_POINTS]
     ranked = [
         report.baseline,
-        *(c.point for c in sorted(report.of_outcomes.comparisons, key=by_p_value)),
+        *(
+            comparison.point
+            for comparison in sorted(report.of_outcomes.comparisons, key=by_p_value)
+        ),
     ]
     chosen = list(dict.fromkeys(ranked))[:MAX_POINTS]
     return [label for label in labels if label in chosen]
@@ -179,7 +191,7 @@ def _line_through(sweep: Sweep, preferred: str) -> Curves:
     first = sweep.lead
     axes = sweep.axes(first)
     finite = first.column.finite
-    axis = next((k for k in axes if layout.factors[k].name.startswith(preferred)), axes[0])
+    axis = next((axis for axis in axes if layout.factors[axis].name.startswith(preferred)), axes[0])
     factor = layout.factors[axis]
     codes = layout.codes[:, axis]
     groups = group_codes(layout.codes, [axis])
@@ -195,7 +207,9 @@ def _line_through(sweep: Sweep, preferred: str) -> Curves:
     labels = evenly([*cells], MAX_ON_LINE)
     cell = min(cells.values())
     others = ", ".join(
-        f"{f.name} {f.text(f.values[cell])}" for f in layout.factors if f is not factor
+        f"{other.name} {other.text(other.values[cell])}"
+        for other in layout.factors
+        if other is not factor
     )
     color = Factor(factor.name, tuple(factor.values[cells[label]] for label in labels))
     return Curves(labels, color, f"at {others}" if others else "")

@@ -20,42 +20,46 @@ def plane(found: TradeOff, meanings: Meanings, colours: Colours) -> alt.TopLevel
     cost, effect = (metric_label(name, meanings.of(name)) for name in found.metrics)
     rows = [
         (
-            o.label,
-            *found.means(o),
-            colours[o.label],
-            PAPER if o.dominated_by else colours[o.label],
-            o.is_on_frontier if found.is_priced else not o.dominated_by,
+            option.label,
+            *found.means(option),
+            colours[option.label],
+            PAPER if option.dominated_by else colours[option.label],
+            option.is_on_frontier if found.is_priced else not option.dominated_by,
         )
-        for o in found.options
+        for option in found.options
     ]
     table = pd.DataFrame(rows, columns=["label", "cost", "effect", "colour", "fill", "is_best"])
-    across = alt.X("effect:Q", title=effect.axis).scale(zero=False, padding=30)
-    up = alt.Y("cost:Q", title=cost.axis).scale(zero=False, padding=20)
+    x_encoding = alt.X("effect:Q", title=effect.axis).scale(zero=False, padding=30)
+    y_encoding = alt.Y("cost:Q", title=cost.axis).scale(zero=False, padding=20)
     colour = alt.Color("colour:N", scale=None)
-    base = alt.Chart(table).encode(across, up)
+    base = alt.Chart(table).encode(x_encoding, y_encoding)
     layers = [
         alt.Chart(table[table["is_best"]])
         .mark_line(color=GREY, strokeWidth=1.5)
-        .encode(across, up),
+        .encode(x_encoding, y_encoding),
         base.mark_point(size=110, strokeWidth=2, opacity=1).encode(
             colour, alt.Fill("fill:N", scale=None)
         ),
     ]
     named = table if len(table) <= MAX_NAMED else table[table["is_best"]][:MAX_NAMED]
-    layers.append(alt.Chart(named).mark_text(dy=-14).encode(across, up, text="label:N"))
+    layers.append(alt.Chart(named).mark_text(dy=-14).encode(x_encoding, y_encoding, text="label:N"))
     notes = ["means; hollow: dominated"]
     if 0 < len(found.draws) <= MAX_CURVES:
         dots = [
             pd.DataFrame(
-                {"cost": values[0, :MAX_DOTS], "effect": values[1, :MAX_DOTS], "colour": colours[x]}
+                {
+                    "cost": values[0, :MAX_DOTS],
+                    "effect": values[1, :MAX_DOTS],
+                    "colour": colours[label],
+                }
             )
-            for x, values in found.draws.items()
+            for label, values in found.draws.items()
         ]
         layers.insert(
             0,
             alt.Chart(pd.concat(dots))
             .mark_circle(size=12, opacity=0.25)
-            .encode(across, up, colour),
+            .encode(x_encoding, y_encoding, colour),
         )
         notes[0] += f"; small dots: {len(dots[0])} draws"
     title = alt.Title(f"{cost.title} against {effect.title}", subtitle=notes)
@@ -68,8 +72,8 @@ def chances_by_price(found: TradeOff, meanings: Meanings, colours: Colours) -> a
     likely = sorted(found.chances, key=lambda label: -found.chances[label].max())[:MAX_CURVES]
     labels = [label for label in found.chances if label in likely]
     parts = [
-        pd.DataFrame({"price": found.prices, "chance": found.chances[x], "label": x})
-        for x in labels
+        pd.DataFrame({"price": found.prices, "chance": found.chances[label], "label": label})
+        for label in labels
     ]
     has_few = found.prices is not None and len(found.prices) < MAX_NAMED
     lines = (

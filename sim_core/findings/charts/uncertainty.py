@@ -27,12 +27,14 @@ def difference_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.To
     """Return the mean difference of each point from the baseline, with its simultaneous band."""
     label = metric_label(bands.metric, meaning)
     parts = [
-        pd.DataFrame(band._asdict()).assign(time=bands.time.at(bands.steps), label=x)
-        for x, band in bands.differences.items()
+        pd.DataFrame(band._asdict()).assign(time=bands.time.at(bands.steps), label=point)
+        for point, band in bands.differences.items()
     ]
-    across = alt.X("time:Q", title=bands.time.unit).scale(nice=False, zero=False).axis(grid=False)
+    x_encoding = (
+        alt.X("time:Q", title=bands.time.unit).scale(nice=False, zero=False).axis(grid=False)
+    )
     base = alt.Chart(pd.concat(parts)).encode(
-        across, **colours.series("label:N", list(bands.differences))
+        x_encoding, **colours.series("label:N", list(bands.differences))
     )
     layers = [
         alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.YDatum(0)),
@@ -56,30 +58,35 @@ def shares_of_variance(influences: Sequence[Influence], colours: Colours) -> alt
     """Return each input's share in the variance of one metric's differences, in a panel for each point."""
     first = influences[0]
     shown = influences[:MAX_PANELS]
-    keys = sorted(first.shares, key=lambda key: -max(each.shares.get(key, 0.0) for each in shown))
+    keys = sorted(
+        first.shares, key=lambda key: -max(influence.shares.get(key, 0.0) for influence in shown)
+    )
     rows = [
-        (each.point, colours[each.point], _short(key), share, percent(round(share, 2)))
-        for each in shown
+        (influence.point, colours[influence.point], _short(key), share, percent(round(share, 2)))
+        for influence in shown
         for key in keys[:MAX_ROWS]
-        if (share := each.shares.get(key)) is not None
+        if (share := influence.shares.get(key)) is not None
     ]
     table = pd.DataFrame(rows, columns=["label", "colour", "input", "value", "text"])
-    across = alt.X("value:Q", title=None).scale(domain=[0, 1]).axis(format="%", tickCount=3)
-    panel = _bars(table, across, list(map(_short, keys))).properties(width=190)
+    x_encoding = alt.X("value:Q", title=None).scale(domain=[0, 1]).axis(format="%", tickCount=3)
+    panel = _bars(table, x_encoding, list(map(_short, keys))).properties(width=190)
     subject = f"its difference from {first.baseline}" if first.baseline else "its value"
     title = alt.Title(
         f"Inputs behind {metric_label(first.metric, Metric()).title}",
         subtitle=[f"each input's share in the variance of {subject}"],
     )
     chart: alt.FacetChart = panel.facet(
-        alt.Facet("label:N", sort=[each.point for each in shown])
+        alt.Facet("label:N", sort=[influence.point for influence in shown])
     ).properties(title=title)
     return chart
 
 
 def value_of_information(worth: Information, meaning: Metric) -> alt.TopLevelMixin:
-    """Return what knowing all inputs, or one, would gain."""
-    values = {"everything": worth.perfect, **{_short(k): v for k, v in worth.by_input.items()}}
+    """Chart the gain from knowing all inputs, and from knowing each single input."""
+    values = {
+        "everything": worth.perfect,
+        **{_short(key): gain for key, gain in worth.by_input.items()},
+    }
     rows = [(name, value, plain(value), BLUE) for name, value in list(values.items())[:MAX_ROWS]]
     table = pd.DataFrame(rows, columns=["input", "value", "text", "colour"])
     label = metric_label(worth.metric, meaning)
@@ -91,9 +98,9 @@ def value_of_information(worth: Information, meaning: Metric) -> alt.TopLevelMix
     return chart
 
 
-def _bars(table: pd.DataFrame, across: alt.X, order: list[str]) -> Any:
+def _bars(table: pd.DataFrame, x_encoding: alt.X, order: list[str]) -> Any:
     row = alt.Y("input:N", sort=order, title=None).axis(grid=False, ticks=False, domain=False)
-    base = alt.Chart().encode(across, row)
+    base = alt.Chart().encode(x_encoding, row)
     text = base.mark_text(align="left", dx=5).encode(text="text:N")
     bars = base.mark_bar(height=ROW - 8).encode(alt.Color("colour:N", scale=None))
     return alt.layer(bars, text, data=table).properties(height=ROW * table["input"].nunique())
@@ -119,16 +126,16 @@ def tornado_chart(tornado: Tornado) -> alt.TopLevelMixin:
     ]
     table = pd.DataFrame(rows, columns=["factor", "end", "base", "colour", "side", "text"])
     row = alt.Y("factor:N", sort=None, title=None).axis(grid=False, ticks=False, domain=False)
-    across = alt.X("end:Q", title=tornado.subject).scale(zero=False, padding=50)
+    x_encoding = alt.X("end:Q", title=tornado.subject).scale(zero=False, padding=50)
     bars = (
         alt.Chart(table)
         .mark_bar(height=ROW - 6)
-        .encode(row, across, alt.X2("base"), alt.Color("colour:N", scale=None))
+        .encode(row, x_encoding, alt.X2("base"), alt.Color("colour:N", scale=None))
     )
     texts = [
         alt.Chart(table[table["side"] == side])
         .mark_text(align="left" if side > 0 else "right", dx=5 * side)
-        .encode(row, across, text="text:N")
+        .encode(row, x_encoding, text="text:N")
         for side in (-1, 1)
     ]
     line = alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(tornado.base))

@@ -144,13 +144,17 @@ NEUTRAL_LAYERS = {
     "curves": layer({"type": "line"}, IS_NEUTRAL, x="$x", y=_up("mean"), strokeDash="$dash", detail=_CURVE, **_NEUTRAL),
     "dots": layer(_DOT, IS_NEUTRAL, x="$x", xOffset="$offset", y=_up("mean"), shape="$shape", tooltip="$tooltip", **_NEUTRAL),
 }  # fmt: skip
-"""The further layer for a theory that holds for all colours."""
+"""The additional layer for a theory that holds for all colours."""
 SIZES = [(440, 260), (230, 170), (200, 130)]
 """Width and height of a panel, by the number of factors that make panels."""
 
 
 def in_tooltip(field: str, title: str, **more: str) -> Spec:
-    """Return a line of a tooltip. Vega-Lite puts its title into an expression, and escapes no backslash."""
+    """Return a line of a tooltip.
+
+    Backslashes in the title are replaced, because Vega-Lite puts the title into an expression
+    without escaping them.
+    """
     return {"field": field, "type": "nominal", "title": printable(title).replace("\\", "⧵"), **more}
 
 
@@ -193,7 +197,10 @@ def scale_of(axis: Axis) -> Spec:
 
 
 def ticks_of(axis: Axis) -> Spec:
-    """Return the ticks of an axis or a key. Without the expression, Vega blanks some on a log scale."""
+    """Return the ticks of an axis or a legend.
+
+    Without the label expression, Vega leaves some labels blank on a log scale.
+    """
     if not axis.ticks:
         return {"labelExpr": TRUE_LABEL}
     labels = "format(datum.value, ',~g')"
@@ -210,19 +217,22 @@ def number_encoding(field: str, axis: Axis, padding: int = 12) -> Spec:
 def axis_parts(axis: Axis) -> Spec:
     """Return the parts for the axis of the values, or for the shades of a heat map.
 
-    The shades have a linear scale of the values' positions. Vega would draw the key of a `symlog` scale
-    from a few evenly spaced values, and so give the small values other colours than their cells have.
+    The shades have a linear scale of the values' positions. Vega would draw the legend of a
+    `symlog` scale from a few evenly spaced values, and so give the small values different colours
+    than their cells have.
     """
     encoding = number_encoding("mean", axis)
-    key = ticks_of(axis)
+    legend = ticks_of(axis)
     if axis.ticks:
-        key |= _labelled([_position(x, axis) for x in axis.ticks], [f"{x:,g}" for x in axis.ticks])
+        legend |= _labelled(
+            [_position(tick, axis) for tick in axis.ticks], [f"{tick:,g}" for tick in axis.ticks]
+        )
     return {
         "axis": encoding["title"],
         "scale": encoding["scale"],
         "ticks": encoding["axis"],
         "shade": f"isValid(datum.mean) ? {POSITIONS[axis.scale].format(axis.linear_up_to)} : null",
-        "key": GRADIENT | key,
+        "key": GRADIENT | legend,
         "key_title": None if axis.scale == "linear" else "log scale",
     }
 
@@ -235,17 +245,17 @@ def _position(value: float, axis: Axis) -> float:
 
 
 def _labelled(ticks: Sequence[float], texts: Sequence[str]) -> Spec:
-    """Return the ticks of an axis or a key, each with its own label."""
-    words = f"{json.dumps(texts)}[indexof({json.dumps(ticks)}, datum.value)]"
-    return {"values": list(ticks), "labelExpr": words, "tickCount": 10 * len(ticks)}
+    """Return the ticks of an axis or a legend, each with a given label."""
+    expression = f"{json.dumps(texts)}[indexof({json.dumps(ticks)}, datum.value)]"
+    return {"values": list(ticks), "labelExpr": expression, "tickCount": 10 * len(ticks)}
 
 
 def named_colours(texts: Sequence[str], field: str, title: str | None) -> Spec:
-    """Return the colour, line style and offset of values that have no order, with their key."""
-    key = {"field": field, "type": "ordinal", "title": title, "legend": LEGEND}
+    """Return the colour, line style and offset of unordered values, with their legend."""
+    encoding = {"field": field, "type": "ordinal", "title": title, "legend": LEGEND}
     return {
-        "color": key | {"scale": {"domain": list(texts), "range": palette(len(texts))}},
-        "dash": key | {"scale": {"domain": list(texts), "range": cycled_dashes(len(texts))}},
+        "color": encoding | {"scale": {"domain": list(texts), "range": palette(len(texts))}},
+        "dash": encoding | {"scale": {"domain": list(texts), "range": cycled_dashes(len(texts))}},
         "offset": {"field": field, "type": "ordinal", "scale": BESIDE | {"domain": list(texts)}},
         "is_small": len(texts) <= MAX_LABELLED,
     }  # fmt: skip
@@ -254,23 +264,23 @@ def named_colours(texts: Sequence[str], field: str, title: str | None) -> Spec:
 def _colours(factor: Factor, k: int) -> Spec:
     """Return the encodings of a factor as the colour. Numbers get shades, and many of them a gradient."""
     texts = texts_of(factor)
-    found = named_colours(texts, f"t{k}", as_plain(factor.heading))
+    encodings = named_colours(texts, f"t{k}", as_plain(factor.heading))
     if factor.is_number and len(texts) <= MAX_IN_KEY:
-        shades = [STEPS[round(place)] for place in np.linspace(0, len(STEPS) - 1, len(texts))]
-        colour = found["color"] | {"scale": {"domain": texts, "range": shades}}
-        return found | {"color": colour, "dash": NO_COLOUR["dash"]}
+        shades = [STEPS[round(position)] for position in np.linspace(0, len(STEPS) - 1, len(texts))]
+        colour = encodings["color"] | {"scale": {"domain": texts, "range": shades}}
+        return encodings | {"color": colour, "dash": NO_COLOUR["dash"]}
     if has_axis(factor):
         axis = factor_axis(factor)
         colour = {"field": f"f{k}", "type": "quantitative", "title": as_plain(axis.title)}
         colour |= {"scale": scale_of(axis) | {"scheme": SHADES}, "legend": GRADIENT | ticks_of(axis)}  # fmt: skip
         if (
             axis.scale == "symlog"
-        ):  # its key would be wrong (see `axis_parts`), so the ranks get the shades
+        ):  # its legend would be wrong (see `axis_parts`), so the ranks get the shades
             ranks = np.linspace(0, len(texts) - 1, 5).round().astype(int).tolist()
-            key = GRADIENT | _labelled(ranks, [texts[rank] for rank in ranks])
-            colour |= {"field": f"c{k}", "title": as_plain(axis.name), "scale": {"scheme": SHADES}, "legend": key}  # fmt: skip
-        return found | {"color": colour, "dash": NO_COLOUR["dash"]}
-    return found
+            legend = GRADIENT | _labelled(ranks, [texts[rank] for rank in ranks])
+            colour |= {"field": f"c{k}", "title": as_plain(axis.name), "scale": {"scheme": SHADES}, "legend": legend}  # fmt: skip
+        return encodings | {"color": colour, "dash": NO_COLOUR["dash"]}
+    return encodings
 
 
 def factor_parts(
@@ -278,7 +288,12 @@ def factor_parts(
 ) -> Spec:
     """Return the encodings of a factor in each role that it can have.
 
-    `axis` replaces the factor's usual axis. Labels with more characters than `room` are slanted.
+    Args:
+        factor: The factor.
+        k: The factor's index, which is part of its field names.
+        is_grid: Whether the points form a grid. If so, the ticks lie at the factor's levels.
+        axis: Replaces the factor's usual axis.
+        room: The number of label characters that fit side by side. Longer labels are slanted.
     """
     texts = texts_of(factor)
     stride = math.ceil(len(texts) / MAX_TICKS) if factor.is_number else 1

@@ -4,11 +4,11 @@ A `View` says which factor has which role. For example, `View("wait", "curves", 
 over the first factor, with a line for each value of the second. Its numbers are a table of
 `findings/figures`, like those of a figure that a study describes.
 
-The report lets its reader choose any view, without a server. A finished table for each choice would make the
-page far too large, since their number grows with the fourth power of the number of factors. So
-`Views.for_page` gives the page the means of the single points, the templates and the encodings.
-`explorer.js` averages these means and fills the templates, as Python does. A browser test compares what it
-draws with the table.
+The report lets its reader choose any view, without a server. A finished table for each choice would
+make the page far too large, since the number of choices grows with the fourth power of the number
+of factors. So `Views.for_page` gives the page the means of the individual points, the templates and
+the encodings. `explorer.js` averages these means and fills the templates, as Python does. A browser
+test compares the explorer's chart with the table.
 """
 
 from __future__ import annotations
@@ -60,13 +60,13 @@ from quorumlab.sim_core.text.math_titles import as_plain
 MAX_ALL_PANELS = 16
 MAX_SCATTERS = 9
 MAX_VALUES = 400_000
-"""The most numbers that the report's page holds for these charts."""
+"""The maximum number of values that the report's page holds for these charts."""
 MAX_JOINED = 200
-"""The page has so many colours for the curves of factors that cannot be averaged."""
+"""The number of colours that the page has for the curves of factors that cannot be averaged."""
 
 
 class View(NamedTuple):
-    """What a chart shows. Factors are given by their places."""
+    """A metric and the roles of the factors in its chart. Factors are given by their indices."""
 
     metric: str
     kind: Kind
@@ -92,7 +92,11 @@ class Views:
         sweep = self.source.sweep
         if sweep is None:
             return self.source.meanings.told(metric_names(self.source.runs))
-        return list(dict.fromkeys(r.metric for r in (sweep.lead, *sweep.responses, *sweep.further)))
+        return list(
+            dict.fromkeys(
+                response.metric for response in (sweep.lead, *sweep.responses, *sweep.further)
+            )
+        )
 
     def axes_of(self, metric: str) -> list[int]:
         """Return the factors, the strongest first."""
@@ -110,7 +114,10 @@ class Views:
         sizes = [len(factor.levels) for factor in layout.factors]
         panels = list[int]()
         for axis in (axis for axis in others[1:] if sizes[axis] <= MAX_PANELS):
-            if len(panels) < 2 and math.prod(sizes[k] for k in (*panels, axis)) <= MAX_ALL_PANELS:
+            if (
+                len(panels) < 2
+                and math.prod(sizes[panel] for panel in (*panels, axis)) <= MAX_ALL_PANELS
+            ):
                 panels.append(axis)
         is_map = self._has_map and others and sizes[others[0]] > MAX_CURVES
         return View(
@@ -141,9 +148,11 @@ class Views:
         """
         colors = [] if view.color is None else [view.color]
         kind = "heatmap" if view.kind == "map" else None
-        found = arrange(self.layout, view.x, colors, view.panels, kind)
-        subject = Subject(self.source, found, tuple(entries) or (Entry(view.metric, view.metric),))
-        is_known = not entries and found.layout is self.layout
+        arrangement = arrange(self.layout, view.x, colors, view.panels, kind)
+        subject = Subject(
+            self.source, arrangement, tuple(entries) or (Entry(view.metric, view.metric),)
+        )
+        is_known = not entries and arrangement.layout is self.layout
         return over_factors(subject, view.kind, self._display(view.metric) if is_known else None)
 
     def varies(self, metric: str) -> bool:
@@ -156,10 +165,13 @@ class Views:
         if not self.layout.is_grid or self.layout.is_complete:
             return self._scatters(metric)
         axes = self.axes_of(metric)
-        colours = sorted(axes, key=lambda k: self.layout.factors[k].is_number)  # choices first
-        swept = [k for k in axes if self.layout.blocks[k]] or axes
+        colours = sorted(
+            axes, key=lambda axis: self.layout.factors[axis].is_number
+        )  # choices first
+        swept = [axis for axis in axes if self.layout.blocks[axis]] or axes
         views = (
-            self.usual(metric, [k, *(c for c in colours if c != k)]) for k in swept[:MAX_SCATTERS]
+            self.usual(metric, [axis, *(other for other in colours if other != axis)])
+            for axis in swept[:MAX_SCATTERS]
         )
         axis = self._display(metric).axis  # the panels share it
         tables = [self.table(view._replace(kind="curves", panels=())) for view in views]
@@ -187,12 +199,15 @@ class Views:
         response = self.source.response(self.layout, metric)
         partners = {}  # the strongest interaction colours the panel of its weaker factor
         for pair in [
-            e.factors for e in (response.shown if response else ()) if len(e.factors) == 2
+            effect.factors
+            for effect in (response.shown if response else ())
+            if len(effect.factors) == 2
         ][:1]:
             stronger, weaker = sorted(map(self.layout.axis, pair), key=axes.index)
             partners[weaker] = stronger
         tables = [
-            self.table(View(metric, "scatter", k, partners.get(k))) for k in axes[:MAX_SCATTERS]
+            self.table(View(metric, "scatter", axis, partners.get(axis)))
+            for axis in axes[:MAX_SCATTERS]
         ]
         placements = [Placement(table, max_dots=MAX_DOTS // len(tables)) for table in tables]
         specs = [placed.specification() | {"data": placed.data} for placed in placements]
@@ -214,7 +229,7 @@ class Views:
         return self._displays[metric]
 
     def for_page(self) -> Spec | None:
-        """Return all that a page needs to draw any view; None if the points are too many."""
+        """Return the data that a page needs to draw any view, or None for too many points."""
         layout = self.layout
         n_cells = len(layout.labels)
         n_factors = len(layout.factors)
@@ -232,28 +247,29 @@ class Views:
             "dashes": cycled_dashes(MAX_JOINED),
             "is_grid": layout.is_grid,
             "has_map": self._has_map,
-            "factors": [self._factor_for_page(k) for k in range(n_factors)],
+            "factors": [self._factor_for_page(axis) for axis in range(n_factors)],
             "labels": list(layout.labels),
             "is_drawn": is_dot_drawn(n_cells, MAX_DOTS).astype(int).tolist(),
             "metrics": [self._metric_for_page(metric) for metric in self.metrics[:room]],
         }
 
-    def _factor_for_page(self, k: int) -> Spec:
+    def _factor_for_page(self, axis: int) -> Spec:
         layout = self.layout
-        factor = layout.factors[k]
+        factor = layout.factors[axis]
         is_on_line = np.zeros(len(layout.labels), dtype=int)
-        for block in layout.blocks[k] if layout.is_grid else ():
+        for block in layout.blocks[axis] if layout.is_grid else ():
             is_on_line[block] = 1
-        return factor_parts(factor, k, is_grid=layout.is_grid) | {
+        return factor_parts(factor, axis, is_grid=layout.is_grid) | {
             "words": as_plain(factor.heading),
-            "levels": columns_of(factor, k),
+            "levels": columns_of(factor, axis),
             "is_string": [
-                isinstance(x, str) or x in factor.titles_of_values for x in factor.levels
+                isinstance(level, str) or level in factor.titles_of_values
+                for level in factor.levels
             ],
-            "codes": layout.codes[:, k].tolist(),
+            "codes": layout.codes[:, axis].tolist(),
             "is_on_line": is_on_line.tolist(),
-            "is_beside": [*map(int, is_beside_lines(layout, k))],
-            "middles": [] if layout.is_grid else middles_of_bins(layout, k).tolist(),
+            "is_beside": [*map(int, is_beside_lines(layout, axis))],
+            "middles": [] if layout.is_grid else middles_of_bins(layout, axis).tolist(),
         }
 
     def _metric_for_page(self, name: str) -> Spec:
@@ -267,8 +283,8 @@ class Views:
         }
         for end in ("low", "high") if display.shows_intervals else ():
             columns[end] = numbers[end].clip(display.axis.least, display.axis.most)
-        for k in () if self.layout.is_grid else range(len(self.layout.factors)):
-            columns[f"e{k}"] = effects_of(subject, k, numbers["value"])
+        for axis in () if self.layout.is_grid else range(len(self.layout.factors)):
+            columns[f"e{axis}"] = effects_of(subject, axis, numbers["value"])
         columns = {key: for_json(values.tolist()) for key, values in columns.items()}
         if display.dots:
             columns["runs"] = [display.dots.get(label, []) for label in self.layout.labels]

@@ -1,12 +1,12 @@
 """The tables of runs, such as their agents: a Parquet file each, whose hash is in the ledger.
 
-The model's process sends plain columns, so that its Python needs no PyArrow. The worker makes a
-table of them, and hashes its content (`arrow`). The file is stored with the run's other files, and
-the hash in the details of its result (`stored`). `checks` compares the two later. `schemas` gives
-the tables of many runs common types when they are read together.
+The model's process sends plain columns, so that its Python needs no PyArrow. The worker builds a
+table from them, and hashes its content (`arrow`). The file is stored with the run's other files,
+and the hash in the details of the run's result (`stored`). `checks` compares the two later.
+`schemas` gives the tables of many runs common types when they are read together.
 
 For example, a Mesa model with agent reporters gives each run the file `tables/agents.parquet`.
 
-The hash of a table is no part of the run's hash chain, because that would change the heads of released
-runs.
+The hash of a table is not part of the run's hash chain, because that would change the heads of runs
+from earlier releases.
 """

@@ -1,4 +1,4 @@
-"""From the columns that a model's process sends to Arrow, Parquet and a hash."""
+"""Convert the columns that a model's process sends to Arrow, Parquet and a hash."""
 
 from __future__ import annotations
 
@@ -25,21 +25,30 @@ TYPES = {
 }
 """How the values of each type of column are sent."""
 ROWS_IN_GROUP = 65_536
-"""A reader skips the groups without the steps that it wants."""
+"""The size of a Parquet row group. A reader skips the groups without the steps that it needs."""
 
 
 def table_of(columns: Mapping[str, Any], replicate: int) -> pa.Table:
-    """Return a run's table. It has the replicate, which is the same in every experiment with that run."""
-    arrays = {PREFIX + k if k in OF_THE_RUN else k: _array(each) for k, each in columns.items()}
-    n = len(next(iter(arrays.values())))
+    """Return a run's table, with a column for the replicate.
+
+    The replicate is the same in every experiment with that run.
+    """
+    arrays = {
+        PREFIX + name if name in OF_THE_RUN else name: _array(column)
+        for name, column in columns.items()
+    }
+    n_rows = len(next(iter(arrays.values())))
     return pa.Table.from_arrays(
-        [_from_bytes(np.full(n, replicate, np.int64), pa.int64()), *arrays.values()],
+        [_from_bytes(np.full(n_rows, replicate, np.int64), pa.int64()), *arrays.values()],
         ["replicate", *arrays],
     )
 
 
 def _from_bytes(content: Any, kind: pa.DataType) -> pa.Array:
-    """Unlike `pyarrow.array`, this does not import pandas, which would take a worker half a second."""
+    """Wrap a buffer in an Arrow array.
+
+    Unlike `pyarrow.array`, this does not import pandas, which would take a worker half a second.
+    """
     buffer = pa.py_buffer(content)
     return pa.Array.from_buffers(kind, buffer.size // kind.byte_width, [None, buffer])
 
@@ -49,10 +58,10 @@ def _offsets(lengths: Any) -> pa.Buffer:
 
 
 def _places(parts: list[list[int]]) -> pa.Array:
-    """Return the place of each row among the items, given each part's length and how often it comes."""
-    lengths, times = np.array(parts, np.int64).reshape(-1, 2).T
-    firsts = (lengths.cumsum() - lengths).repeat(times)
-    lengths = lengths.repeat(times)
+    """Return each row's index among the items, given each part's length and repeat count."""
+    lengths, repeats = np.array(parts, np.int64).reshape(-1, 2).T
+    firsts = (lengths.cumsum() - lengths).repeat(repeats)
+    lengths = lengths.repeat(repeats)
     shifts = (firsts - (lengths.cumsum() - lengths)).repeat(lengths)
     return _from_bytes(np.arange(len(shifts)) + shifts, pa.int64())
 
@@ -66,30 +75,30 @@ def _array(column: Mapping[str, Any]) -> pa.Array:
     if kind == "list":
         lengths = np.frombuffer(base64.b64decode(column["lengths"]), np.int64)
         items = _array(column["items"])
-        found = pa.Array.from_buffers(
+        array = pa.Array.from_buffers(
             pa.list_(items.type), len(lengths), [None, _offsets(lengths)], children=[items]
         )
     elif kind == "record":
         fields = column["fields"]
-        found = pa.StructArray.from_arrays(list(map(_array, fields.values())), list(fields))
+        array = pa.StructArray.from_arrays(list(map(_array, fields.values())), list(fields))
     elif "sent_as" in column:
         narrow = np.frombuffer(base64.b64decode(column["values"]), column["sent_as"])
-        found = _from_bytes(narrow.astype(np.int64), pa.int64())
+        array = _from_bytes(narrow.astype(np.int64), pa.int64())
     else:
-        sent = pa.timestamp("us", column["zone"]) if column.get("zone") else TYPES[kind]
-        found = _from_bytes(base64.b64decode(column["values"]), sent)
+        sent_type = pa.timestamp("us", column["zone"]) if column.get("zone") else TYPES[kind]
+        array = _from_bytes(base64.b64decode(column["values"]), sent_type)
     if kind == "text":
         texts = [text.encode() for text in column["texts"]]
         buffers = [None, _offsets(list(map(len, texts))), pa.py_buffer(b"".join(texts))]
-        found = pa.Array.from_buffers(pa.string(), len(texts), buffers).take(found)
+        array = pa.Array.from_buffers(pa.string(), len(texts), buffers).take(array)
     elif kind in ("bool", "date"):
-        found = found.cast(pa.bool_() if kind == "bool" else pa.date32())
+        array = array.cast(pa.bool_() if kind == "bool" else pa.date32())
     if "present" not in column:
-        return found
+        return array
     present = np.frombuffer(base64.b64decode(column["present"]), np.uint8)
-    places = np.packbits(present, bitorder="little"), np.cumsum(present, dtype=np.int64) - 1
-    return found.take(
-        pa.Array.from_buffers(pa.int64(), len(present), list(map(pa.py_buffer, places)))
+    index_buffers = np.packbits(present, bitorder="little"), np.cumsum(present, dtype=np.int64) - 1
+    return array.take(
+        pa.Array.from_buffers(pa.int64(), len(present), list(map(pa.py_buffer, index_buffers)))
     )
 
 
@@ -109,7 +118,7 @@ def as_parquet(table: pa.Table) -> bytes:
 
 
 def describe(table: pa.Table, last_step: float | None) -> Description:
-    """Return what the ledger keeps of a table."""
+    """Return the description of a table that the ledger stores."""
     schema = hashlib.sha256(table.schema.serialize()).hexdigest()[:8]
     return Description(table.num_rows, table_hash(table), schema, last_step)
 
@@ -134,9 +143,9 @@ def _parts(values: pa.Array) -> Iterator[Any]:
         yield from (b"list", _bytes(values.value_lengths()))
         yield from _parts(values.flatten())
     elif pa.types.is_struct(kind):
-        for field, own in zip(kind, values.flatten(), strict=True):
+        for field, field_values in zip(kind, values.flatten(), strict=True):
             yield field.name.encode()
-            yield from _parts(own)
+            yield from _parts(field_values)
     elif pa.types.is_string(kind) or pa.types.is_large_string(kind):
         values = values.cast(pa.string())
         _, offsets, content = values.buffers()

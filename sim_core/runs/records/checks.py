@@ -14,17 +14,17 @@ PARQUET_END = b"PAR1"
 
 
 def damaged_tables(folder: Path, details: Mapping[str, Any]) -> dict[str, str]:
-    """Return what is wrong with each table in the folder of a result, by name."""
+    """Return the problem of each damaged table in the folder of a result, by name."""
     stored = descriptions(details)
-    found = {
-        n: _damage(StoredFile(folder, table_file(n, stored)), each.sha256)
-        for n, each in stored.items()
+    problems = {
+        name: _damage(StoredFile(folder, table_file(name, stored)), description.sha256)
+        for name, description in stored.items()
     }
-    return {name: text for name, text in found.items() if text}
+    return {name: problem for name, problem in problems.items() if problem}
 
 
 def lost_tables(folder: Path, details: Mapping[str, Any]) -> list[str]:
-    """Return the tables of a run that are missing or cut off. Unlike `damaged_tables`, it is quick."""
+    """Return the tables of a run that are missing or truncated. Faster than `damaged_tables`."""
     stored = descriptions(details)
     return [
         name for name in stored if not _is_complete(StoredFile(folder, table_file(name, stored)))
@@ -62,12 +62,16 @@ def differing_columns(stored: Path | BinaryIO, repeated: bytes) -> list[str]:
 
     from quorumlab.sim_core.runs.records.arrow import table_hash
 
-    tables = (pq.ParquetFile(each).read() for each in (stored, pa.BufferReader(repeated)))
-    then, now = ({n: table_hash(each.select([n])) for n in each.column_names} for each in tables)
-    return [name for name in then if now.get(name) != then[name]]
+    tables = (pq.ParquetFile(source).read() for source in (stored, pa.BufferReader(repeated)))
+    stored_hashes, repeated_hashes = (
+        {name: table_hash(table.select([name])) for name in table.column_names} for table in tables
+    )
+    return [name for name in stored_hashes if repeated_hashes.get(name) != stored_hashes[name]]
 
 
 def differing_tables(stored: Mapping[str, Any], repeated: Mapping[str, Any]) -> list[str]:
-    """Return the tables in a run's details that its repetition has not given again."""
-    hashes = {name: each.sha256 for name, each in descriptions(repeated).items()}
-    return [name for name, each in descriptions(stored).items() if hashes.get(name) != each.sha256]
+    """Return the tables in a run's details that its repetition did not reproduce."""
+    hashes = {name: table.sha256 for name, table in descriptions(repeated).items()}
+    return [
+        name for name, table in descriptions(stored).items() if hashes.get(name) != table.sha256
+    ]

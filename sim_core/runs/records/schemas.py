@@ -1,4 +1,7 @@
-"""Give the tables of many runs the same columns and types. One may have 0 where another has 0.5."""
+"""Give the tables of many runs the same columns and types.
+
+For example, one run may have 0 where another has 0.5.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +17,14 @@ def common_schema(schemas: Iterable[pa.Schema]) -> pa.Schema:
     for schema in schemas:
         for column in schema:
             types.setdefault(column.name, []).append(column.type)
-    return pa.schema({name: _common_type(own) for name, own in types.items()})
+    return pa.schema({name: _common_type(column_types) for name, column_types in types.items()})
 
 
 def _common_type(types: Sequence[pa.DataType]) -> pa.DataType:
     if any(map(pa.types.is_integer, types)) or any(map(pa.types.is_floating, types)):
-        types = [each for each in types if not pa.types.is_boolean(each)]
+        types = [kind for kind in types if not pa.types.is_boolean(kind)]
     try:
-        schemas = [pa.schema({"": each}) for each in types]
+        schemas = [pa.schema({"": kind}) for kind in types]
         return pa.unify_schemas(schemas, promote_options="permissive").field(0).type
     except (pa.ArrowTypeError, pa.ArrowInvalid):
         return pa.string()
@@ -32,10 +35,10 @@ def conformed(table: pa.Table, schema: pa.Schema) -> pa.Table:
     if table.schema.equals(schema):
         return table
     columns = [
-        _cast(table[each.name], each.type)
-        if each.name in table.column_names
-        else pa.nulls(table.num_rows, each.type)
-        for each in schema
+        _cast(table[field.name], field.type)
+        if field.name in table.column_names
+        else pa.nulls(table.num_rows, field.type)
+        for field in schema
     ]
     return pa.Table.from_arrays(columns, schema=schema)
 
@@ -44,7 +47,9 @@ def _cast(values: pa.ChunkedArray, kind: pa.DataType) -> Any:
     if values.type == kind:
         return values
     if pa.types.is_string(kind):
-        return pa.array([each if each is None else str(each) for each in values.to_pylist()], kind)
+        return pa.array(
+            [value if value is None else str(value) for value in values.to_pylist()], kind
+        )
     if pa.types.is_nested(kind):
         return pa.array(values.to_pylist(), kind)
     return values.cast(kind, safe=False)

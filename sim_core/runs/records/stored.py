@@ -1,4 +1,7 @@
-"""What the ledger keeps of a run's tables, and where their files are. This module is quick to import."""
+"""The ledger's descriptions of a run's tables, and the paths of their files.
+
+This module is quick to import.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +15,11 @@ TABLES = "tables"
 EMPTY = "empty_tables"
 """The key under which the details name the tables without columns. These have no file."""
 LAST_COLLECTED = "last_collected"
-"""The key of what a model last collected, if its results were read some steps after that."""
+"""The key of the values that a model last collected, if its results were read some steps later."""
 FINAL_AGENTS = "final_agents"
 """A run has this table if its final metrics are later than its last collection."""
 OF_THE_RUN = ("run_id", "label", "replicate", "model_seed")
-"""Columns that quorumlab adds. A table's own column of such a name gets a prefix."""
+"""Columns that quorumlab adds. If a table already has such a column, that column gets a prefix."""
 
 
 class Description(NamedTuple):
@@ -33,11 +36,11 @@ class Description(NamedTuple):
 
 def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
     """Return the tables in a run's details, by name. A plug-in may use that key for something else."""
-    found = details.get(TABLES)
+    tables = details.get(TABLES)
     return {
-        name: Description(**each)
-        for name, each in (found.items() if isinstance(found, dict) else ())
-        if isinstance(each, dict) and each.keys() == set(Description._fields)
+        name: Description(**fields)
+        for name, fields in (tables.items() if isinstance(tables, dict) else ())
+        if isinstance(fields, dict) and fields.keys() == set(Description._fields)
     }
 
 
