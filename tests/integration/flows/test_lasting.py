@@ -99,7 +99,7 @@ RARELY = """
     import sys, mesa
 
     if tables := sys.modules.get("quorumlab_worker.reading.agent_tables"):
-        tables.MAX_BYTES = 100_000  # the rows of a few steps
+        tables.MAX_TABLE_BYTES = 100_000  # the rows of a few steps
 
     class Town(mesa.Model):
         def __init__(self, seed=0):
