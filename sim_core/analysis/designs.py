@@ -40,7 +40,9 @@ def make_design(design: SampledDesign, seed: int) -> Design:
     Raises:
         ConfigurationError: the design has too many rows.
     """
-    _check_size(design.samples * (len(design.factors) + 2))
+    n_factors = len(design.factors)
+    rows_per_sample = {"saltelli": n_factors + 2, "morris": n_factors + 1}.get(design.kind, 1)
+    _check_size(design.samples * rows_per_sample)
     unit = draw_unit_cube(design, seed if design.seed is None else design.seed)
     row_indices: dict[str, int] = {}
     rows: list[tuple[Any, ...]] = []

@@ -9,6 +9,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from quorumlab.sim_core.analysis.designs import Design, make_design
 from quorumlab.sim_core.config.design import DesignConfig
+from quorumlab.sim_core.errors import ConfigurationError
 
 UNIT = {"low": 0, "high": 1}
 
@@ -57,3 +58,12 @@ def test_latin_hypercube_has_one_value_in_each_stratum():
 def test_wrong_factors_are_an_error(kind: str, factors: Any, message: str):
     with pytest.raises(ValidationError, match=message):
         made(kind, factors)
+
+
+@pytest.mark.parametrize(("kind", "n_rows"), [("random", 8), ("morris", 24), ("saltelli", 32)])
+def test_limit_counts_the_rows_that_a_design_has(kind, n_rows, monkeypatch):
+    monkeypatch.setattr("quorumlab.sim_core.analysis.designs.MAX_ROWS", n_rows)
+    assert len(made(kind, {"a": UNIT, "b": UNIT}, samples=8).unit) == n_rows
+    monkeypatch.setattr("quorumlab.sim_core.analysis.designs.MAX_ROWS", n_rows - 1)
+    with pytest.raises(ConfigurationError, match=f"up to {n_rows} points"):
+        made(kind, {"a": UNIT, "b": UNIT}, samples=8)
