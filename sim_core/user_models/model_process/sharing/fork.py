@@ -52,7 +52,7 @@ class SharedFork:
         self._guard.is_active = True
         self._is_running = False
         self._collects_garbage = gc.isenabled()
-        self._changed_variables: set[bytes] = set()
+        self._changed_variables: set[str] = set()
         self._changed_definitions: list[tuple[Any, str, Any]] = []
         self._first_mb = 0.0
         self._records: tuple[Heap, ProcessSettings] | None = None
@@ -118,7 +118,7 @@ class SharedFork:
             if arguments[0] in WRITE_UNSEEN or arguments[0].partition(".")[0] in WRITE_UNSEEN:
                 self._abandon(f"it imports {arguments[0]}")
         elif event in ("os.putenv", "os.unsetenv"):
-            self._changed_variables.add(os.fsencode(arguments[0]))
+            self._changed_variables.add(os.fsdecode(arguments[0]))
         elif event in ("object.__setattr__", "object.__delattr__"):
             changed, name, *_ = arguments
             is_renamed = isinstance(changed, type) and name in ("__name__", "__qualname__")

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from ..system.descriptors import open_descriptors
+from ..system.scheduling import read_scheduling
 
 Restore = Callable[[], object]
 READERS = {
@@ -44,16 +45,16 @@ class ProcessSettings:
         self._signals = sorted(map(int, signal.valid_signals()))
         self._first = self._read()
 
-    def restore(self, changed_variables: Iterable[bytes]) -> bool:
+    def restore(self, changed_variables: Iterable[str]) -> bool:
         """Restore the settings, and return whether all of them are as before.
 
         The environment variables get the values of `os.environ`, so the heap must be restored first.
         """
         for name in changed_variables:
-            if name == b"TZ":  # the C library has read it
+            if name == "TZ":  # the C library has read it
                 return False
-            if name in os.environb:
-                os.putenv(name, os.environb[name])
+            if name in os.environ:
+                os.putenv(name, os.environ[name])
             else:
                 os.unsetenv(name)
         try:
@@ -76,10 +77,7 @@ class ProcessSettings:
             locale and locale.setlocale(locale.LC_ALL),
             # The public `getsignal` makes an enumeration of each value, which takes 20 times as long.
             list(map(sys.modules["_signal"].getsignal, self._signals)),
-            signal.getitimer(signal.ITIMER_REAL),
-            signal.pthread_sigmask(signal.SIG_BLOCK, ()),
-            os.getpriority(os.PRIO_PROCESS, 0),
-            os.sched_getaffinity(0),
+            read_scheduling(),
             abc.get_cache_token(),
             atexit._ncallbacks(),  # noqa: SLF001
             [stream and (stream.closed, stream.encoding, stream.errors) for stream in streams],
