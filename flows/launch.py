@@ -26,14 +26,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
-from quorumlab.flows.clean_up import cleaning_afterwards
 from quorumlab.flows.environment import (
     TABLES_FOLDER,
     is_in_flow,
@@ -244,7 +243,7 @@ def _run_here(named: NamedPlan, terminal: Terminal) -> None:
             use_server(terminal.warn)
             import_module("quorumlab.flows.flow_run")  # Prefect then adds its log handlers
             quiet_prefect_console()
-    with cleaning_afterwards(config, terminal.console), terminal.display:
+    with _cleaning_if_asked(config, terminal), terminal.display:
         if not named.is_complete:
             for note in load_model(config.model).notes_on(named.plan.examples[0]):
                 if note.is_warning:
@@ -256,3 +255,13 @@ def _run_here(named: NamedPlan, terminal: Terminal) -> None:
         from quorumlab.flows.flow_run import run_named_as_flow
 
         run_named_as_flow(named, terminal)
+
+
+def _cleaning_if_asked(
+    config: ExperimentConfig, terminal: Terminal
+) -> AbstractContextManager[None]:
+    if config.retention.every_hours is None:
+        return nullcontext()
+    from quorumlab.flows.clean_up import cleaning_afterwards
+
+    return cleaning_afterwards(config, terminal.console)

@@ -14,15 +14,15 @@ from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.folders.result_folder import VERDICT
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
-from quorumlab.tasks.history.night_verdict import verdict_of
 from quorumlab.tasks.mlflow.client import patiently
 from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES
 from quorumlab.tasks.mlflow.descriptions import describe_experiment
+from quorumlab.tasks.mlflow.job import Published, Written, job_of
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
-from quorumlab.tasks.mlflow.runs import Published, Written, job_of, publish_experiment
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs, steps_source
@@ -80,7 +80,8 @@ def publish(
             add_mlflow_runs(session.folder, runs)
             _exclude_store_from_versions(session)
             made.note()
-            _restore_verdict(session)
+            if (session.folder / VERDICT).exists():
+                _restore_verdict(session)
     except ServiceUnavailable as error:
         session.warn(str(error))
         return outcome
@@ -89,14 +90,15 @@ def publish(
 
 def _restore_verdict(session: Session) -> None:
     """Give a scheduled experiment its verdict again, since its MLflow run may have been replaced."""
+    from quorumlab.tasks.history.night_in_mlflow import publish_night
+    from quorumlab.tasks.history.night_verdict import verdict_of
+
     try:
         night = verdict_of(session.folder)
     except WorkspaceError as error:
         session.warn(str(error))
         return
     if night is not None:
-        from quorumlab.tasks.history.night_in_mlflow import publish_night
-
         publish_night(session.ledger, night)
 
 
@@ -136,6 +138,8 @@ def _publish(
     job = job_of(session, outcome, steps_source(session))
     after_run = partial(job.show_progress, show=listener.stage)
     reminding = partial(ending_if_stopped, workspace=job.workspace)
+    from quorumlab.tasks.mlflow.runs import publish_experiment
+
     work = partial(publish_experiment, session.ledger, job, lambda: written, after_run, reminding)
     return patiently(work, listener.note)
 

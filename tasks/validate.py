@@ -30,7 +30,6 @@ from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import has_suites
 from quorumlab.tasks.validation.ledger_rules import VALIDATOR, Checked, with_suites, with_suites_in
-from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
 def validate(session: Session, effort: SimulationEffort | None = None) -> ValidationReport | None:
@@ -84,6 +83,8 @@ def try_new_expectations(session: Session, existing: Experiment) -> None:
         for expectation in settings.expectations
         if expectation not in stored_expectations
     ]:
+        from quorumlab.tasks.validation.user_expectations import check_expectations
+
         check_expectations(
             session.ledger, finished_runs(session.ledger, existing.name), new_expectations
         )
@@ -115,7 +116,13 @@ def _build_report(session: Session, finished: Sequence[Run]) -> ValidationReport
     expectations = session.config.validation.expectations
     ledger_report = report_on(ledger, finished, _check_changed(session, finished))
     breaking_rules = {failure.run_id for failure in ledger_report.failed}
-    user_report = check_expectations(ledger, finished, expectations, breaking_rules=breaking_rules)
+    user_report = ValidationReport(success=True, expectations=(), failed=())
+    if expectations:
+        from quorumlab.tasks.validation.user_expectations import check_expectations
+
+        user_report = check_expectations(
+            ledger, finished, expectations, breaking_rules=breaking_rules
+        )
     if uses_great_expectations(session.config) and not has_suites(
         session.folder, ledger_report + user_report
     ):

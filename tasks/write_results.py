@@ -27,12 +27,10 @@ from quorumlab.sim_core.findings.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.runs.records.stored import descriptions
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.result_folder import PAGE, VERDICT, ResultFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.escaping import yaml_text
-from quorumlab.tasks.history.night_pages import PAGE as PAGE
-from quorumlab.tasks.history.night_pages import verdict_in
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
@@ -230,7 +228,10 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     subject = report_data(
         session.experiment(), config, session.workspace.folder, outcome.results, outcome.conclusion
     )
-    subject = replace(subject, verdict=verdict_in(session.folder))
+    if (session.folder / VERDICT).exists():
+        from quorumlab.tasks.history.night_pages import verdict_in
+
+        subject = replace(subject, verdict=verdict_in(session.folder))
     (origin,) = subject.origins
     made_by = origin.in_a_line
     pictures: Gallery = {}

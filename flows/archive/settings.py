@@ -27,7 +27,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import relative_name, with_slashes
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.tasks.report.study_figures import inputs_of

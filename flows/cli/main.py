@@ -16,14 +16,13 @@ import signal
 import sys
 import threading
 import traceback
+from functools import cache
 from types import FrameType
 from typing import Any
 
 import typer
 
-from quorumlab.flows.cli import experiments, job, plot, project, results, services, speed
-from quorumlab.flows.cli.application import app
-from quorumlab.flows.cli.data import data_app
+from quorumlab.flows.cli import application, experiments
 from quorumlab.flows.cli.library_errors import describe
 from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.extras import explain_missing_extra
@@ -35,9 +34,26 @@ from quorumlab.sim_core.system.machine.operating_system import (
     interrupt_self,
 )
 
-MODULES = (experiments, job, project, results, plot, speed, services)
-"""Importing these modules registers their commands."""
-app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
+MODULES = [experiments]
+"""The modules whose commands are registered. Importing a module does that."""
+
+
+@cache
+def full_app() -> typer.Typer:
+    """Return the application with all commands. A run needs only those of `experiments`."""
+    from quorumlab.flows.cli import job, plot, project, results, services, speed
+    from quorumlab.flows.cli.data import data_app
+
+    MODULES.extend((job, project, results, plot, speed, services))
+    application.app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
+    return application.app
+
+
+def __getattr__(name: str) -> typer.Typer:
+    """Provide `app`, which programs may import from this module."""
+    if name == "app":
+        return full_app()
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 def main() -> None:
@@ -53,6 +69,7 @@ def main() -> None:
     try:
         prepare_process()
         with explain_missing_extra("this command"):
+            app = application.app if arguments[:1] == ["run"] else full_app()
             exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
         if exit_code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt

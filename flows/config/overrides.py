@@ -20,7 +20,6 @@ from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.names import without_quoted_names
 from quorumlab.flows.config.search_path import files_of
-from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
 from quorumlab.flows.config.title_strings import SETTING as TITLE
 from quorumlab.flows.config.title_strings import is_literal_title
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
@@ -35,7 +34,7 @@ from quorumlab.sim_core.runs.formulas import (
 )
 from quorumlab.sim_core.text.messages import shown
 from quorumlab.sim_core.text.yaml_limits import decoded
-from quorumlab.sim_core.user_models.model_process.calling.loading import is_script, parts_of
+from quorumlab.sim_core.user_models.model_process.programs import is_script, parts_of
 
 STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
 SBATCH_KEYS = ("executor.sbatch", "executor.array_sbatch")
@@ -84,7 +83,11 @@ def check_overrides(
             f"--config-name {shown(config_name)}: expected the name of a file in conf/ without its extension"
         )
     overrides = list(overrides)
+    from quorumlab.flows.config.submitit import LAUNCHER
+
     if LAUNCHER in overrides:
+        from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
+
         raise ConfigurationError(instead_of_submitit(overrides), key=LAUNCHER)
     others: list[str] = []
     field: dict[str, Path] = {}

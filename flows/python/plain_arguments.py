@@ -32,7 +32,7 @@ from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.sim_core.user_models.model_process.calling.arguments import parameters_of
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.parameters import LITERAL
 from quorumlab.sim_core.user_models.settings import ExternalExperiment
 

@@ -41,7 +41,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.text.messages import listed, shortened
-from quorumlab.sim_core.user_models.model_process.calling.arguments import REPLACE
+from quorumlab.sim_core.user_models.model_process.nested import REPLACE
 
 SEEDS = ("seed", "rng")
 SAME_SEEDS = (

@@ -11,7 +11,6 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.spans import Spans
-from quorumlab.sim_core.analysis.uncertainty.simultaneous import simultaneous_band
 from quorumlab.sim_core.config.experiment import TimeConfig
 
 LEVELS = (2.5, 25, 50, 75, 97.5)
@@ -110,6 +109,8 @@ def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:
     if not is_complete.any():
         return None
     mean, half_width = np.full((2, differences.shape[1]), np.nan)
+    from quorumlab.sim_core.analysis.uncertainty.simultaneous import simultaneous_band
+
     mean[is_complete], half_width[is_complete] = simultaneous_band(
         differences[:, is_complete], alpha
     )

@@ -14,7 +14,6 @@ from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_inputs import findings_of_inputs
 from quorumlab.sim_core.findings.of_points import compared
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.methods.base import Method
@@ -61,6 +60,8 @@ class Questions:
                 "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
             )
         question = replace(question, metrics=tuple(metrics) or question.metrics)
+        from quorumlab.sim_core.findings.of_inputs import findings_of_inputs
+
         return findings_of_inputs(compare(so_far.records, so_far.labels, question))
 
     def provisional(self, so_far: History) -> ReportTable | None:

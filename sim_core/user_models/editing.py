@@ -27,8 +27,8 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
+from quorumlab.sim_core.user_models.model_process.nested import with_values
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES

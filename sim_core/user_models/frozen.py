@@ -34,7 +34,7 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.earlier import EARLIER
 from quorumlab.sim_core.user_models.intervention import locations_of, noted_locations
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.loading import (
+from quorumlab.sim_core.user_models.model_process.programs import (
     is_script,
     may_be_started,
     parts_of,

@@ -23,7 +23,7 @@ from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import APPLY, Values
 
 SECTION = INTERVENTION

@@ -38,9 +38,9 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.editing import EditedFiles
 from quorumlab.sim_core.user_models.isolation import Isolation, forced_by
 from quorumlab.sim_core.user_models.library_check import LibraryCheck, Numbers
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import HEAD_START
 from quorumlab.sim_core.user_models.parameters import Call, call_of
 from quorumlab.sim_core.user_models.process import ModelProcess

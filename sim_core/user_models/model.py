@@ -57,7 +57,6 @@ from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.branching import ExternalBranching
-from quorumlab.sim_core.user_models.cluster import needs_of, on_node
 from quorumlab.sim_core.user_models.detection.detect import (
     default_parameters,
     detected,
@@ -75,7 +74,7 @@ from quorumlab.sim_core.user_models.frozen import (
 )
 from quorumlab.sim_core.user_models.given_seeds import ExternalSeed
 from quorumlab.sim_core.user_models.intervention import SECTION, completed_section
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import FIRST_CHECKPOINT_SECONDS
 from quorumlab.sim_core.user_models.parameters import given_parameters, missing
 from quorumlab.sim_core.user_models.pool import described, loaded_model_of
@@ -235,12 +234,16 @@ class External(
 
     def needs(self, config: ExternalExperiment, points: Sequence[ExternalSettings]) -> Needs:
         """Return the resources and requirements that the user has named, and the stored versions."""
+        from quorumlab.sim_core.user_models.cluster import needs_of
+
         return needs_of(config, points)
 
     def on_node(
         self, settings: ExternalSettings, folder: Path | None, *, is_installed: bool
     ) -> ExternalSettings:
         """Load the stored version on this node, and check its libraries and large inputs."""
+        from quorumlab.sim_core.user_models.cluster import on_node
+
         return on_node(settings, folder, is_installed=is_installed)
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:

@@ -28,11 +28,7 @@ from quorumlab.sim_core.runs.formulas import FOR_ARITHMETIC, is_arithmetic
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
 from quorumlab.sim_core.user_models.binding import Binding
-from quorumlab.sim_core.user_models.model_process.calling.arguments import (
-    NUMBER_KEYS,
-    REPLACE,
-    key_text,
-)
+from quorumlab.sim_core.user_models.model_process.nested import NUMBER_KEYS, REPLACE, key_text
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.signatures import names_of, nested, paths

@@ -13,8 +13,8 @@ from contextlib import suppress
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.user_models.loaded_model import SPARES, LoadedModel, key_of
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Description
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_libraries import Offer
 from quorumlab.sim_core.versions.store import VersionStore

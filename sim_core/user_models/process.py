@@ -48,7 +48,6 @@ from quorumlab.sim_core.system.machine.processes import (
     start_tree,
 )
 from quorumlab.sim_core.text.causes import OUTPUT
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.user_models.model_process.position import (
     POSITION,
@@ -57,6 +56,7 @@ from quorumlab.sim_core.user_models.model_process.position import (
     STEP_BYTES,
     step_counter,
 )
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import (
     ALMOST_ANSWERED,
     MAX_LINE_BYTES,

@@ -28,9 +28,9 @@ from quorumlab.sim_core.user_models.editing import value_at
 from quorumlab.sim_core.user_models.intervention import STEP, values_of
 from quorumlab.sim_core.user_models.isolation import forced_by
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
+from quorumlab.sim_core.user_models.model_process.nested import with_values
 from quorumlab.sim_core.user_models.model_process.protocol import APPLY, Values
 from quorumlab.sim_core.user_models.parameters import LITERAL, with_literals
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding

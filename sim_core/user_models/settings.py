@@ -27,7 +27,7 @@ from quorumlab.sim_core.system.machine.paths import as_local
 from quorumlab.sim_core.text.infinity import has_nan
 from quorumlab.sim_core.user_models.binding import STOP_WHEN, Binding
 from quorumlab.sim_core.user_models.intervention import checked_section
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.variables import HydraSection
 
 DEFAULT_STEPS = 100

@@ -27,7 +27,7 @@ from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.text.doubts import Doubt, merged
 from quorumlab.sim_core.user_models.binding import FURTHER_PLACES, LIKE_A_SEED
 from quorumlab.sim_core.user_models.detection.seeds import has_usual_name
-from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
+from quorumlab.sim_core.user_models.model_process.nested import with_values
 from quorumlab.sim_core.user_models.parameters import leaves, with_literals
 
 Stored = Mapping[str, Any]

@@ -29,11 +29,11 @@ from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.user_models.intervention import STEP
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import (
     NOT_SHARED,
     OWN_WARM_UP,
 )
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import APPLY, is_own_file
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.manifest import Opened

@@ -33,7 +33,6 @@ from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import similar_names
 from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 
 def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = ()) -> None:
@@ -107,11 +106,15 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
     narrator = narrator_of(config)
     for note in filter(None, [*config.readings, narrator.opening_note()]):
         session.listener.note(note)
-    steering = Steering(session.ledger, config)
+    steering = None
+    if method.traits.is_adaptive:
+        from quorumlab.tasks.validation.between_rounds import Steering
+
+        steering = Steering(session.ledger, config)
     asked_before = plan.asked_before
     for number in count(1):
         yield plan
-        if method.traits.is_adaptive and (number == 1 or steering_checks(config)):
+        if steering is not None and (number == 1 or steering.has_checks):
             steering.quarantine_failing(session.name)
         history = History(session.ledger, session.experiment())
         if method.traits.is_sample:

@@ -30,7 +30,6 @@ from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.tasks.history.growth import Growth, has_results
 
 
 class Way(Enum):
@@ -86,6 +85,8 @@ def use_of_name(
     if stored is None:
         _check_case_collision(ledger, plan.name)
         return NameUse(Way.NEW, plan)
+    from quorumlab.tasks.history.growth import Growth, has_results
+
     existing = _experiment_to_continue(ledger, stored, plan, config)
     goes_back = existing.key != stored.key
     is_empty = not has_results(ledger, existing)

@@ -16,7 +16,7 @@ Publishing takes these steps. `tasks/publish.py` runs the final publication.
 2. While runs are simulated, the publisher shows their progress in *live* runs (`live`).
 3. After validation, the driver builds the content of each MLflow run (`content`, using `names`,
    `curves` and `descriptions`), and sends the contents to the publisher (`parcel`).
-4. The module `runs` compares the contents with the MLflow runs that this workspace has already
+4. The module `runs` gets the contents as a `job`, and compares them with the MLflow runs that this workspace has already
    published in the group (see `owner` and `groups`). It completes live runs (`completion`) and
    creates the missing runs (`creation`). When it replaces a run, it preserves anything that users
    added to that run (`additions`).

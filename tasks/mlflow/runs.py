@@ -34,7 +34,6 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
 from quorumlab.sim_core.ledger.access import find_experiment
@@ -57,7 +56,7 @@ from quorumlab.tasks.mlflow.client import (
     unless_forbidden,
 )
 from quorumlab.tasks.mlflow.completion import LiveRuns, live_tags
-from quorumlab.tasks.mlflow.content import UNFINISHED, WHOLE, Content, contents_of
+from quorumlab.tasks.mlflow.content import UNFINISHED, WHOLE, Content
 from quorumlab.tasks.mlflow.creation import (
     LACKS_FILES,
     NewRun,
@@ -75,6 +74,7 @@ from quorumlab.tasks.mlflow.groups import (
     follow_renames,
     provide_group,
 )
+from quorumlab.tasks.mlflow.job import Job, Published, Written
 from quorumlab.tasks.mlflow.list_names import listed_names, show_names
 from quorumlab.tasks.mlflow.old_views import delete_view
 from quorumlab.tasks.mlflow.owner import (
@@ -88,8 +88,6 @@ from quorumlab.tasks.mlflow.owner import (
     owner_of,
 )
 from quorumlab.tasks.mlflow.reminders import Reminder
-from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient
@@ -97,42 +95,6 @@ if TYPE_CHECKING:  # importing them takes seconds
 
 REPLACED_BY = "quorumlab.replaced_by"
 COMPLETE = ("FINISHED", "FAILED")
-PROGRESS_EVERY = 100
-
-
-@dataclass(frozen=True)
-class Job:
-    """The data to publish for an experiment."""
-
-    name: str
-    tracking: TrackingConfig
-    workspace: Path
-    contents: Sequence[Content]
-    """The content of each MLflow run. The last item is for the whole experiment."""
-
-    def show_progress(self, n_done: int, show: Callable[[str], None]) -> None:
-        """Report the number of published runs, once every `PROGRESS_EVERY` runs."""
-        if n_done % PROGRESS_EVERY == 0:
-            show(f"publishing to MLflow: {n_done:,} of {len(self.contents):,}")
-
-
-@dataclass(frozen=True)
-class Written:
-    """Information that becomes available once an experiment's files are written."""
-
-    has_new_files: bool
-    note: str
-    """The experiment's description, which includes a figure if there is one."""
-
-
-@dataclass(frozen=True)
-class Published:
-    """The result of a job."""
-
-    points: dict[str, str]
-    """The MLflow run ID of each point, by label."""
-    whole: str
-    problems: list[str]
 
 
 @dataclass(frozen=True)
@@ -147,16 +109,6 @@ class Target:
     optional_files: Callable[[str], AbstractContextManager[None]]
     owner: Owner
     live: LiveRuns = field(default_factory=LiveRuns)
-
-
-def job_of(session: Session, outcome: Outcome, steps_of: StepsOf) -> Job:
-    """Return the job that publishes an experiment's outcome."""
-    tracking = session.config.tracking
-    experiment = find_experiment(session.ledger, outcome.name)
-    contents = contents_of(
-        outcome, experiment, session.workspace, steps_of, replicates=tracking.replicates
-    )
-    return Job(outcome.name, tracking, session.workspace.folder, contents)
 
 
 def publish_experiment(

@@ -43,6 +43,7 @@ class Steering:
     def __init__(self, ledger: Ledger, config: ExperimentConfig) -> None:
         self._ledger = ledger
         checks = steering_checks(config)
+        self.has_checks = bool(checks)
         self._metric_checks = [check for check in checks if check.table == RUNS]
         self._table_checks = [check for check in checks if check.table != RUNS]
         self._judged = set[str]()

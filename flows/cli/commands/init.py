@@ -29,7 +29,7 @@ from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.binding import FirstLook
 from quorumlab.sim_core.user_models.binding_words import binding_lines
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.tasks.history.growth import command_of

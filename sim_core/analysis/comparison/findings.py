@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.bands import Bands
 from quorumlab.sim_core.analysis.comparison.column import Column
@@ -21,14 +21,11 @@ from quorumlab.sim_core.analysis.comparison.comparison import Comparison, by_p_v
 from quorumlab.sim_core.analysis.comparison.differences import (
     POWER,
 )
-from quorumlab.sim_core.analysis.comparison.over_draws import Uncertainty
 from quorumlab.sim_core.analysis.comparison.pairing import (
     LeftOut,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
-from quorumlab.sim_core.analysis.comparison.tornado import Tornado
-from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, SmallestEffect
 from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames
 from quorumlab.sim_core.analysis.intervals import (
@@ -42,6 +39,11 @@ from quorumlab.sim_core.config.design import OneAtATimeDesign, SampledDesign, Tr
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.runs.slices import Where
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.analysis.comparison.over_draws import Uncertainty
+    from quorumlab.sim_core.analysis.comparison.tornado import Tornado
+    from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 
 ALPHA = 0.05
 """Default family-wise error rate."""

@@ -10,7 +10,7 @@ from quorumlab.sim_core.analysis.comparison.claims import Claim
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.spans import span_notes
-from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
+from quorumlab.sim_core.analysis.uncertainty.ranges import FEWEST_DRAWS
 
 MAX_CURVES = 3
 MAX_SPANS = 3

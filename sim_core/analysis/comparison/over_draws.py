@@ -32,13 +32,9 @@ from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, direction_o
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.per_draw import has_several_seeds
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.uncertainty.inputs import (
-    FEWEST_DRAWS,
-    Influence,
-    Information,
-    Inputs,
-)
+from quorumlab.sim_core.analysis.uncertainty.inputs import Influence, Information, Inputs
 from quorumlab.sim_core.analysis.uncertainty.ranges import (
+    FEWEST_DRAWS,
     Spread,
     are_best,
     central_range,

@@ -25,6 +25,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -41,7 +42,6 @@ from quorumlab.sim_core.analysis.comparison.factors import (
 )
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.judging import judged, smallest_effect_of
-from quorumlab.sim_core.analysis.comparison.over_draws import Draws, Uncertainty, ranking_over_draws
 from quorumlab.sim_core.analysis.comparison.pairing import (
     left_out,
     values_by_point,
@@ -51,8 +51,6 @@ from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking, 
 from quorumlab.sim_core.analysis.comparison.sweeps.analysis import sweep_of
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
-from quorumlab.sim_core.analysis.comparison.tornado import tornados
-from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff, tradeoff_of
 from quorumlab.sim_core.analysis.comparison.verdicts import (
     EXPLAINED,
     Verdict,
@@ -72,6 +70,10 @@ from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.metrics.meanings import Direction, directed
 from quorumlab.sim_core.text.messages import expect_known
 
+if TYPE_CHECKING:
+    from quorumlab.sim_core.analysis.comparison.over_draws import Uncertainty
+    from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
+
 
 def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
     """Return the comparisons of all points, given by their labels, with the baseline.
@@ -83,7 +85,11 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     expect_known("point", [baseline], labels)
     runs = records
     records = per_draw(records)
-    draws = Draws(runs) if question.over_draws and all(run.drawn for run in runs) else None
+    draws = None
+    if question.over_draws and all(run.drawn for run in runs):
+        from quorumlab.sim_core.analysis.comparison.over_draws import Draws
+
+        draws = Draws(runs)
     asked, added = metrics_of(records, question)
     columns = list(columns_of(records, labels, question, [*asked, *added]))
     outcome_columns = _in_order_of_outcomes(columns, records)
@@ -125,21 +131,23 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     directions = directions if question.with_verdicts else directions[:1]
     ranked_factors = factors if question.with_verdicts else []
     rankings = (
-        ranking_over_draws(column)
+        _ranking_over_draws(column)
         if draws
         else _ranking(column, comparisons, ranked_factors, question)
         for column in ([] if question.one_at_a_time else directions)
     )
     single_point_means = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
-    settings = {record.label: record.point for record in records}
-    keys = question.one_at_a_time
     names = points[0].names
-    swings = [
-        tornado._replace(names=names)
-        for column in ordered
-        if keys
-        for tornado in tornados(column, settings, keys)
-    ]
+    swings = []
+    if keys := question.one_at_a_time:
+        settings = {record.label: record.point for record in records}
+        from quorumlab.sim_core.analysis.comparison.tornado import tornados
+
+        swings = [
+            tornado._replace(names=names)
+            for column in ordered
+            for tornado in tornados(column, settings, keys)
+        ]
     return Report(
         baseline=baseline,
         alpha=question.alpha,
@@ -253,6 +261,12 @@ def _is_sweep(layout: Layout, question: Question) -> bool:
     return is_swept or not (layout.has_own_names and question.with_verdicts)
 
 
+def _ranking_over_draws(column: Column) -> Ranking | None:
+    from quorumlab.sim_core.analysis.comparison.over_draws import ranking_over_draws
+
+    return ranking_over_draws(column)
+
+
 def _with_own_chance(summary: Uncertainty, question: Question) -> Uncertainty:
     return replace(summary, has_own_chance=False) if question.is_deterministic else summary
 
@@ -264,6 +278,8 @@ def _tradeoff(
         by_name = {column.metric: column for column in columns}
         names = directed([question.tradeoff.cost, question.tradeoff.effect])
         cost, effect = (by_name[name] for name in names)
+        from quorumlab.sim_core.analysis.comparison.tradeoffs import tradeoff_of
+
         return tradeoff_of(cost, effect, has_draws=has_draws, prices=question.tradeoff.prices)
     # The peak and the last value of one metric are not two separate goals.
     goals: dict[str, Column] = {}
@@ -271,6 +287,8 @@ def _tradeoff(
         goals.setdefault(column.outcome.metric if column.outcome else column.metric, column)
     if len(goals) != 2 or question.one_at_a_time:
         return None
+    from quorumlab.sim_core.analysis.comparison.tradeoffs import tradeoff_of
+
     return tradeoff_of(*goals.values(), has_draws=has_draws, prices=None)
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.claims import (
     ONLY_IF_EXACT,
@@ -20,10 +20,12 @@ from quorumlab.sim_core.analysis.comparison.claims import (
 )
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
-from quorumlab.sim_core.analysis.comparison.tornado import Tornado
-from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.system.machine import shell
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.analysis.comparison.tornado import Tornado
+    from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 
 CAUTION = "Caution:"
 

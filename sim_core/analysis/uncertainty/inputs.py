@@ -16,7 +16,6 @@ from quorumlab.sim_core.analysis.uncertainty.ranges import central_range
 from quorumlab.sim_core.config.factors import CENTRAL, Distribution, Factor, values_at
 from quorumlab.sim_core.text.messages import listed
 
-FEWEST_DRAWS = 20
 DRAWS_PER_KNOT = 50
 MAX_KNOTS = 6
 MAX_LEVELS = 8

@@ -10,6 +10,8 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
 
+FEWEST_DRAWS = 20
+
 
 class Spread(NamedTuple):
     """How the difference between two points varies over the draws."""

@@ -22,7 +22,6 @@ from quorumlab.sim_core.findings.charts.view_parts import (
 )
 from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.table import FigureTable
-from quorumlab.sim_core.findings.figures.tabulate import tables_of
 from quorumlab.sim_core.text.math_titles import as_plain
 
 
@@ -32,6 +31,8 @@ def draw(figure: Figure, source: Source) -> FigureChart:
     Raises:
         UserError: A factor or a result is unknown, or the fields do not go together.
     """
+    from quorumlab.sim_core.findings.figures.tabulate import tables_of
+
     return chart_of(tables_of(figure, source))
 
 

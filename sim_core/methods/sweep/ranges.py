@@ -10,7 +10,8 @@ from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.factors import factors_of_runs
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS, Inputs
+from quorumlab.sim_core.analysis.uncertainty.inputs import Inputs
+from quorumlab.sim_core.analysis.uncertainty.ranges import FEWEST_DRAWS
 from quorumlab.sim_core.findings.point_tables import settings_in_words
 
 

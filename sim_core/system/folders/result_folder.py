@@ -53,6 +53,9 @@ KNOWN_BY_NAME = re.compile(
     r"|profiles/[0-9a-f]{12}/(time\.html|time\.txt|memory\.html|growth\.txt)"
 )
 """Records that quorumlab keeps beside the results."""
+PAGE = "report.html"
+VERDICT = "regression.json"
+"""The verdict on a scheduled experiment. No other experiment has this file."""
 FOR_PAPERS = ("plots/", "paper/")
 """No command reads these files, so an edited one can stay until there is a different result."""
 DATA_SETS = "tables/"

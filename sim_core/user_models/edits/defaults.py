@@ -12,7 +12,8 @@ from collections.abc import Container, Mapping
 from typing import Any
 
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.sim_core.user_models.model_process.calling.arguments import is_plain, key_text
+from quorumlab.sim_core.user_models.model_process.calling.arguments import is_plain
+from quorumlab.sim_core.user_models.model_process.nested import key_text
 
 Path = tuple[str, ...]
 Values = dict[str, Any]

@@ -10,12 +10,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import expect_known, shortened
 from quorumlab.sim_core.user_models.edits.defaults import Path, Values, split
 from quorumlab.sim_core.user_models.edits.text import Text
-from quorumlab.sim_core.user_models.model_process.calling.arguments import (
-    NUMBER_KEYS,
-    REPLACE,
-    converted,
-    key_text,
-)
+from quorumlab.sim_core.user_models.model_process.calling.arguments import converted
+from quorumlab.sim_core.user_models.model_process.nested import NUMBER_KEYS, REPLACE, key_text
 
 MARKERS = (REPLACE, NUMBER_KEYS)
 USE_TEMPLATE = "write {{NAME}} where a value goes, and set templates=[FILE]"

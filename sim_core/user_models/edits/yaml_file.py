@@ -31,7 +31,7 @@ from quorumlab.sim_core.user_models.edits.document import (
     unreadable,
 )
 from quorumlab.sim_core.user_models.edits.text import decoded, spliced
-from quorumlab.sim_core.user_models.model_process.calling.arguments import key_text
+from quorumlab.sim_core.user_models.model_process.nested import key_text
 
 STANDARD = "tag:yaml.org,2002:"
 MERGE = f"{STANDARD}merge"

@@ -18,8 +18,8 @@ from quorumlab.sim_core.text.messages import shortened
 from quorumlab.sim_core.user_models.isolation import time_limit
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.measuring.script import MeasuredMain
-from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.model_process.startup._quorumlab_use import PATH
 from quorumlab.sim_core.user_models.outputs import Collected

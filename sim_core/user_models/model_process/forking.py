@@ -34,10 +34,9 @@ from typing import NoReturn
 from .libraries import copy
 from .opened import unnoticed
 from .system.descriptors import open_descriptors
+from .system.threads import has_proc, n_threads, read_proc
 
 TEST_SECONDS = 60
-HARMLESS_THREADS = ("jemalloc_bg_thd",)
-"""PyArrow's allocator returns memory in the background, and works without that."""
 
 
 def may_fork() -> bool:
@@ -53,15 +52,6 @@ def descriptors(is_of_kind: Callable[[int], bool]) -> set[str]:
 def sockets() -> set[str]:
     """Return the descriptors of this process that are sockets."""
     return descriptors(stat.S_ISSOCK)
-
-
-@unnoticed()
-def has_proc() -> bool:
-    """Return whether the system shows this process's locks and threads, as Linux does."""
-    try:
-        return bool(_read(Path("/proc/self/stat")))
-    except OSError:
-        return False
 
 
 @unnoticed()
@@ -135,28 +125,12 @@ def _has_gpu_library() -> bool:
     """Return whether one is loaded, without asking it for a device: that alone would spoil a fork."""
     build = getattr(sys.modules.get("torch"), "version", None)
     is_for_gpus = getattr(build, "cuda", None) or getattr(build, "hip", None)
-    return bool(is_for_gpus) or (has_proc() and "/libcuda.so" in _read(Path("/proc/self/maps")))
-
-
-def n_threads() -> int:
-    """Return how many threads this process has that a fork would miss."""
-    if not has_proc():  # those of compiled code cannot be seen
-        return len(sys._current_frames())  # noqa: SLF001
-    names = []
-    for task in Path("/proc/self/task").iterdir():
-        with suppress(OSError):  # it has just ended
-            is_ending = int(_read(task / "stat").rpartition(")")[2].split()[6]) & 0x4  # PF_EXITING
-            names += [] if is_ending else [_read(task / "comm").strip()]
-    return sum(name not in HARMLESS_THREADS for name in names)
+    return bool(is_for_gpus) or (has_proc() and "/libcuda.so" in read_proc(Path("/proc/self/maps")))
 
 
 def _holds_lock() -> bool:
     for path in list(Path("/proc/self/fdinfo").iterdir()):
         with suppress(OSError):  # the listing's own descriptor
-            if "\nlock:" in _read(path):
+            if "\nlock:" in read_proc(path):
                 return True
     return False
-
-
-def _read(path: Path) -> str:
-    return path.read_text("ascii", "replace")

@@ -54,7 +54,6 @@ from .calling.loading import (
     load,
     locate,
     own_modules,
-    parts_of,
 )
 from .calling.reporters import BadReporter, Reporters
 from .calling.seeds import Seeds, with_seeds
@@ -68,6 +67,7 @@ from .hooks import counters_of_mesa
 from .libraries import library_versions, may_use_numpy
 from .messages import Description, Request, Response
 from .position import note_modules
+from .programs import parts_of
 from .protocol import PACKAGE_FOLDER, PRINTED, NeedsWrapper, Unusable, Values, format_error
 from .reading.attributes import along_with_reporters
 from .reading.categories import ONLY_CATEGORIES

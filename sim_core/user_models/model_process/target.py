@@ -7,9 +7,9 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from .calling.loading import is_script, may_be_started, parts_of
 from .late_imports import LateImports
 from .messages import Description, Request, Response
+from .programs import is_script, may_be_started, parts_of
 from .protocol import Unusable
 from .python_model import PythonModel
 from .reading.parquet import can_read_parquet

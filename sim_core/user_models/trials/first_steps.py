@@ -26,8 +26,8 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.binding import Binding, FirstLook
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
 from quorumlab.sim_core.user_models.model_process.messages import Response, Task
+from quorumlab.sim_core.user_models.model_process.nested import with_values
 from quorumlab.sim_core.user_models.parameters import missing
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of

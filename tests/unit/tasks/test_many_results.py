@@ -22,8 +22,8 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks import write_results as writing
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.mlflow import content
+from quorumlab.tasks.mlflow.job import job_of
 from quorumlab.tasks.mlflow.parcel import Parcel
-from quorumlab.tasks.mlflow.runs import job_of
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register

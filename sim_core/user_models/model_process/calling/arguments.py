@@ -34,6 +34,7 @@ from pathlib import PurePath
 from typing import Any
 
 from ..hooks import is_from
+from ..nested import NUMBER_KEYS, REPLACE, key_text
 from ..protocol import Unusable, Values
 from .contents import default_value
 from .source import names_in
@@ -42,10 +43,6 @@ Parameters = dict[str, Parameter]
 Make = Callable[..., Any]
 """Calls its first argument with the others, as `make_object` does, or writes that call down."""
 EMPTY = Parameter.empty
-REPLACE = "_replace_"
-"""Key of a dictionary that replaces its default, and is not merged into it."""
-NUMBER_KEYS = "_number_keys_"
-"""Lists the keys of a dictionary that were not text before they became JSON."""
 MAX_DEPTH = 3
 MAX_KEYS = 1_000
 """A default dictionary with more is data, and is not searched for seeds."""
@@ -306,39 +303,6 @@ def _sequence(values: list[Any], kind: Any, default: Any, annotation: Any, make:
     if hasattr(kind, "_fields"):
         return kind(*items)
     return kind(items) if kind in containers else items
-
-
-def with_values(given: Values, values: Values) -> Values:
-    """Return nested parameters with other values at their dotted places.
-
-    >>> with_values({"ward": {"beds": 2}}, {"ward.seed": 7})
-    {'ward': {'beds': 2, 'seed': 7}}
-    >>> with_values({"wards": [{"seed": 1}, {"seed": 2}]}, {"wards.1.seed": 7})
-    {'wards': [{'seed': 1}, {'seed': 7}]}
-    """
-    found = dict(given)
-    for dotted, value in values.items():
-        found = _with_value(found, dotted.split("."), value)
-    return found
-
-
-def _with_value(holder: Any, path: list[str], value: Any) -> Any:
-    if not path:
-        return value
-    name, *rest = path
-    if type(holder) in (list, tuple) and name.isdigit() and int(name) < len(holder):
-        items = list(holder)
-        items[int(name)] = _with_value(items[int(name)], rest, value)
-        return type(holder)(items)
-    parts = dict(holder or {})
-    return {**parts, name: _with_value(parts.get(name), rest, value)}
-
-
-def key_text(key: Any) -> str:
-    """Return a dictionary's key as JSON writes it."""
-    if isinstance(key, (str, int, float)) or key is None:
-        return str(next(iter(json.loads(json.dumps({key: 0})))))
-    return str(getattr(key, "name", key))
 
 
 def _mapping(given: Values, default: Any, make: Make) -> Any:

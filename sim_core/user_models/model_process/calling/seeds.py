@@ -39,9 +39,10 @@ from typing import Any
 from ..generators import GENERATORS, derived_seed, is_loaded, state_of
 from ..hooks import when_imported
 from ..messages import Request
+from ..nested import with_values
 from ..protocol import Values, doubt
 from ..reading.mesa_names import expect_model_in_its_module
-from .arguments import Make, make_object, with_values
+from .arguments import Make, make_object
 
 PLAIN = ("random", "numpy.random")
 """The generators that get the run's seed if the model does not."""

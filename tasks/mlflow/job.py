@@ -1,0 +1,61 @@
+"""What the driver hands to the publisher of an experiment, and what it gets back. `runs` does the work."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.tasks.mlflow.content import Content, contents_of
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import Session
+
+PROGRESS_EVERY = 100
+
+
+@dataclass(frozen=True)
+class Job:
+    """The data to publish for an experiment."""
+
+    name: str
+    tracking: TrackingConfig
+    workspace: Path
+    contents: Sequence[Content]
+    """The content of each MLflow run. The last item is for the whole experiment."""
+
+    def show_progress(self, n_done: int, show: Callable[[str], None]) -> None:
+        """Report the number of published runs, once every `PROGRESS_EVERY` runs."""
+        if n_done % PROGRESS_EVERY == 0:
+            show(f"publishing to MLflow: {n_done:,} of {len(self.contents):,}")
+
+
+@dataclass(frozen=True)
+class Written:
+    """Information that becomes available once an experiment's files are written."""
+
+    has_new_files: bool
+    note: str
+    """The experiment's description, which includes a figure if there is one."""
+
+
+@dataclass(frozen=True)
+class Published:
+    """The result of a job."""
+
+    points: dict[str, str]
+    """The MLflow run ID of each point, by label."""
+    whole: str
+    problems: list[str]
+
+
+def job_of(session: Session, outcome: Outcome, steps_of: StepsOf) -> Job:
+    """Return the job that publishes an experiment's outcome."""
+    tracking = session.config.tracking
+    experiment = find_experiment(session.ledger, outcome.name)
+    contents = contents_of(
+        outcome, experiment, session.workspace, steps_of, replicates=tracking.replicates
+    )
+    return Job(outcome.name, tracking, session.workspace.folder, contents)
