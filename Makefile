@@ -19,6 +19,7 @@ WORKERS   ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/nightly tests/integration
 COMMIT    ?= $(shell git rev-parse HEAD 2>/dev/null)
 PART      ?= 1/1
+NIGHT     ?= today
 WINE_FOLDER ?= .venv/windows
 
 .PHONY: help setup setup-dev setup-old-python setup-windows run test test-all test-windows test-old-python test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
@@ -67,8 +68,8 @@ test-windows: setup-windows  ## run the tests for Windows under Wine (as root on
 test-share: setup-dev  ## run the quick nightly tests, and the few that COMMIT (the current one) draws
 	@$(WITH_SERVICES) -m nightly --share=$(COMMIT) --verbose
 
-test-nightly: setup-dev  ## run the long tests (hours), or one PART of them, such as PART=3/12
-	@$(WITH_SERVICES) -m nightly --part=$(PART)
+test-nightly: setup-dev  ## run tonight's long tests (hours), with NIGHT=all those of the whole week, or one PART, such as PART=3/12
+	@$(WITH_SERVICES) -m nightly --night=$(NIGHT) --part=$(PART)
 
 test-containers: export PYTHON ?= $(if $(filter official,$(BASE_IMAGES)),3.13,3.11)
 test-containers: setup-dev  ## build the image, and run it in Compose and in pods (as root; BASE_IMAGES=official pulls the base images)

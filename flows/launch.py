@@ -46,7 +46,6 @@ from quorumlab.flows.job_choice import is_for_slurm
 from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
-from quorumlab.flows.stored_settings import stored_config
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
@@ -227,6 +226,8 @@ def _follow(job: Job, terminal: Terminal, *, waits: bool) -> tuple[str, RunFaile
     from quorumlab.flows.slurm.submit import results_of
 
     with terminal.display, results_of(job, terminal.stage):
+        from quorumlab.flows.stored_settings import stored_config
+
         outcome = report_experiment(
             job.name, stored_config(job.workspace, job.name), listener=terminal
         )

@@ -16,7 +16,6 @@ from dataclasses import replace
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.ledger.run_queries import each_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.runs.records.checks import differing_tables, lost_tables
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
@@ -60,6 +59,8 @@ def runs_with_lost_tables(ledger: Ledger, name: str) -> list[RunRow]:
 
 
 def _lost_table_names(files: RunFiles, row: RunRow) -> list[str]:
+    from quorumlab.sim_core.runs.records.checks import lost_tables
+
     return lost_tables(files.of(row.run_key, row.horizon, row.attempt), row.details)
 
 
@@ -69,6 +70,8 @@ def _restore(files: RunFiles, row: RunRow, spec: RunSpec | None) -> None:
     (last,) = deque(simulate(replace(spec, max_seconds=math.inf)), maxlen=1)
     names = _lost_table_names(files, row)
     folder = files.of(row.run_key, row.horizon, row.attempt)
+    from quorumlab.sim_core.runs.records.checks import differing_tables
+
     if differing := set(names).intersection(differing_tables(row.details, last.details)):
         raise UserError(f"repeating the run gives different values in {listed(sorted(differing))}")
     for name in names:

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
+from quorumlab.sim_core.compat.result_files import keep_first_optimisation
 from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.findings.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file

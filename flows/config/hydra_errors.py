@@ -18,7 +18,6 @@ from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.overrides import hydra_advice
 from quorumlab.flows.config.own_models import how_to_choose, registered_models
 from quorumlab.flows.config.project_files import files_read, leaves
-from quorumlab.flows.config.quoting import UnreadableValue, has_open_bracket, is_readable
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import experiment_config
@@ -61,6 +60,8 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
 
 def _refuse_unreadable(overrides: Sequence[str], error: Exception) -> None:
     """Raise an error if Hydra's grammar rejects any of the overrides."""
+    from quorumlab.flows.config.quoting import UnreadableValue, has_open_bracket, is_readable
+
     typed = [word.lstrip("+") for word in overrides if not isinstance(word, Given)]
     unreadable = [word for word in typed if not is_readable(word.partition("=")[2])]
     for word in unreadable:

@@ -25,24 +25,21 @@ import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.categories import category_names
-from quorumlab.sim_core.analysis.interventions import change_step
-from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics, as_dict
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names, with_metrics
+from quorumlab.sim_core.analysis.run_formulas import formula_values, setting_of
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.analysis.state_counts import unseen_counts, with_all_states
 from quorumlab.sim_core.config.outcomes import SECTION
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.metrics.arithmetic import Formula, Number, Undefined, parse_formula
+from quorumlab.sim_core.metrics.arithmetic import Formula, Undefined, parse_formula
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.runs.derived import ABSENT
-from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
-from quorumlab.sim_core.runs.namesakes import ambiguous_name, overwritten_by
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import shown, similar_names
 
@@ -53,7 +50,6 @@ TAKEN = "outcome-name-taken"
 UNDEFINED = "outcome-undefined"
 UNSEEN = "outcome-unseen"
 SHARE = re.compile(r"([\w. ]+)=[^=()\[\]]+")
-STEPS = "simulation.steps"
 
 
 def with_named_outcomes(
@@ -73,7 +69,7 @@ def with_named_outcomes(
     reasons = Counter[tuple[str, str]]()
     for index, (record, run) in enumerate(zip(records, runs, strict=True)):
         if record.metrics:
-            outcomes = _evaluated(formulas, run, reasons, (Undefined, ConfigurationError))
+            outcomes = formula_values(formulas, run, reasons, (Undefined, ConfigurationError))
             # The operands were only needed here, and would otherwise become columns.
             runs[index] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
     n_runs = sum(bool(record.metrics) for record in records)
@@ -123,71 +119,6 @@ def _formula(definition: Definition, known: set[str]) -> Formula:
     """Return the formula of an outcome. A metric's name is not parsed, whatever its characters."""
     text = definition.formula
     return Formula(text, (text,)) if text in known else parse_formula(text)
-
-
-def _evaluated(
-    formulas: Mapping[str, Formula],
-    run: RunRecord,
-    reasons: Counter[tuple[str, str]],
-    tolerated: tuple[type[Exception], ...] = (Undefined,),
-) -> dict[str, float | None]:
-    """Return a run's outcomes, and count the `tolerated` errors that leave outcomes undefined."""
-    outcomes: dict[str, float | None] = {}
-    value_of = partial(_operand, run, outcomes)
-    for name, formula in formulas.items():
-        try:
-            outcomes[name] = float(formula.evaluate(value_of))
-        except tolerated as reason:
-            outcomes[name] = None
-            reasons[name, str(reason)] += 1
-    return outcomes
-
-
-def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
-    for values in (outcomes, run.metrics):
-        if name in values:
-            return values[name]
-    threshold = parse_threshold(name)
-    if threshold is not None and threshold.metric in outcomes:  # such as `missing(peak)`
-        return threshold.evaluate(outcomes[threshold.metric])
-    value = setting_of(run, name)
-    return value if isinstance(value, int | float) else None
-
-
-def setting_of(run: RunRecord, name: str, key: str = "") -> object:
-    """Return the run's setting for a name, or `ABSENT`. `key` is the formula's key, for errors.
-
-    Raises:
-        ConfigurationError: Both a parameter and the run's intervention have that name.
-    """
-    other = overwritten_by(run.config, name)
-    if other is not None and change_step(run) is not None:
-        raise ambiguous_name(name, other, key)
-    return _first_setting(run, name)
-
-
-def _first_setting(run: RunRecord, name: str) -> object:
-    if name == STEPS:  # no run key covers it
-        return run.horizon
-    settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
-    values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
-    return next((value for value in values if value is not ABSENT), ABSENT)
-
-
-def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:
-    """Return whether a name stands for a setting that is a number at some point."""
-    examples = {run.label: run for run in runs}.values()
-    return any(isinstance(_first_setting(run, name), int | float) for run in examples)
-
-
-def with_formulas(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[RunRecord]:
-    """Return the runs with a metric for each formula. The runs must already have all operands.
-
-    Raises:
-        ConfigurationError: A name is ambiguous; see `setting_of`.
-    """
-    reasons = Counter[tuple[str, str]]()
-    return with_metrics(runs, lambda run: _evaluated(formulas, run, reasons) if run.metrics else {})
 
 
 def _name_taken(name: str) -> Doubt:

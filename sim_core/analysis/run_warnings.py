@@ -77,8 +77,8 @@ def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iter
         n_runs = sum(bool(record.metrics) for record in records)
         yield Doubt(
             "cut-off",
-            f"the model can end by itself, but {len(cut_off):,} of {n_runs:,} runs were cut off at "
-            f"step {cut_off[0].horizon}, the default, so their results are not final",
+            f"{len(cut_off):,} of {n_runs:,} runs were cut off at step {cut_off[0].horizon}, the "
+            "default, so their results may not be final",
             advice="Set simulation.steps: high enough for runs to end, or to the length that you want.",
         )
     if are_copies(records) and not (
@@ -110,7 +110,7 @@ def _have_only_a_fixed_population(records: Sequence[RunRecord]) -> bool:
 
 
 def _cut_off(records: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return the runs that were still active at the default horizon, if the model can end."""
+    """Return the runs that were still active at the default horizon, if the model may end."""
     has_ended = any(run.details.get("length", run.horizon) < run.horizon for run in records)
     still_active = (run for run in records if run.details.get("is_cut_off"))
     return [run for run in still_active if has_ended or run.details.get("can_end")]

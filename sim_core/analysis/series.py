@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import math
-import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
+from itertools import chain
 
 import numpy as np
 
@@ -17,11 +17,17 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.interventions import first_change
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
+from quorumlab.sim_core.analysis.run_formulas import (
+    arithmetic_in,
+    is_numeric_setting,
+    with_formulas,
+)
 from quorumlab.sim_core.analysis.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.metrics.arithmetic import Formula
 from quorumlab.sim_core.metrics.expressions import (
     FORMS,
     LENGTH,
@@ -120,13 +126,38 @@ def _knows_length(record: RunRecord) -> bool:
 def with_expressions(
     ledger: Ledger, records: Sequence[RunRecord], names: Iterable[str]
 ) -> list[RunRecord]:
-    """Return the runs of one experiment with a metric for each expression among `names`.
+    """Return the runs of one experiment with a metric for each expression or formula in `names`.
 
-    A metric that the model reports takes precedence over an expression with the same name. Names
-    that are neither are left for `expect_named` to reject. Caveats are added to the `warnings` of
-    the runs.
+    A name is a metric that the model reports, or else an expression such as `max(ill)`, or else a
+    formula such as `max(ill) / size`. Other names are left for `expect_named` to reject. Caveats are
+    added to the `warnings` of the runs.
+
+    Raises:
+        ConfigurationError: A name in a formula is ambiguous; see `run_formulas.setting_of`.
     """
     wanted = list(directed(names))
+    runs = _with_plain_expressions(ledger, records, wanted)
+    known = metric_names(runs) if wanted else []
+    formulas = {
+        name: formula for name in wanted if name not in known and (formula := arithmetic_in(name))
+    }
+    if not formulas:
+        return runs
+    results = {name: _results_in(formula, runs) for name, formula in formulas.items()}
+    operands = _with_plain_expressions(ledger, runs, list(chain(*results.values())))
+    known = metric_names(operands)
+    formulas = {name: formulas[name] for name in formulas if set(results[name]) <= set(known)}
+    return with_formulas(operands, formulas) if formulas else runs
+
+
+def _results_in(formula: Formula, runs: Sequence[RunRecord]) -> list[str]:
+    """Return the operands of a formula that are no settings."""
+    return [name for name in formula.operands if not is_numeric_setting(runs, name)]
+
+
+def _with_plain_expressions(
+    ledger: Ledger, records: Sequence[RunRecord], wanted: Sequence[str]
+) -> list[RunRecord]:
     reported = metric_names(records) if wanted else []
     wanted = [name for name in wanted if name not in reported]
     if any("=" in name for name in wanted):
@@ -369,6 +400,9 @@ def expect_named(
         threshold = parse_threshold(name)
         if threshold is not None:
             expect_named(ledger, records, [threshold.metric], key)
+        if (formula := arithmetic_in(name)) is not None:
+            results = _results_in(formula, records)
+            expect_named(ledger, with_expressions(ledger, records, results), results, key)
         stored = stored_series(ledger, records)
         expression = parse_expression(name, stored)
         if expression is not None:
@@ -378,11 +412,8 @@ def expect_named(
         try:
             expect_known("metric", [name], known, key)
         except UserError as error:
-            advice = FORMS if name in stored or "(" in name else ""
-            if not advice and re.search(r"[*/+]| - ", name):
-                advice = f"To compute it for each run, name an outcome: 'outcomes.NAME={name}'"
-            if advice:
+            if name in stored or "(" in name:
                 raise ConfigurationError(
-                    error, code=error.code, subjects=error.subjects, advice=advice
+                    error, code=error.code, subjects=error.subjects, advice=FORMS
                 ) from error
             raise

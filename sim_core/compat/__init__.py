@@ -17,7 +17,7 @@ For stored results:
 
 - `rounding` and `seeding` concern experiments whose numbers were made in an older way.
 - `plain_warnings` reads warnings that were stored as sentences.
-- `result_files` and `first_optimisation` recognise the files that earlier releases wrote.
+- `result_files` recognises the files that earlier releases wrote.
 - `files` and `bootstrap` still compute the columns that the first release wrote.
 
 For example, a command with `executor.network_shards=4` still works. `keys.allow_old_key` gets the

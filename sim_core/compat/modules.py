@@ -26,8 +26,6 @@ from importlib.util import find_spec, spec_from_file_location
 from types import ModuleType
 from typing import Any
 
-from quorumlab.sim_core.compat.plugins import old_base_class
-
 MOVED_WHOLE: dict[str, str] = {
     "sim_core.models.external": "sim_core.user_models",
     "sim_core.models.external.worker": "sim_core.user_models.model_process",
@@ -74,7 +72,7 @@ _COMPARISON = "sim_core.analysis.comparison"
 _EXTERNAL = "sim_core.models.external"
 _OF_WORKER = {
     "calling": "adapters arguments assignments constants facts hydra_app "
-    "literals loading notebooks own_end "
+    "literals loading notebooks "
     "requirements seeds source spelling stepping wrappers ",
     "reading": "agent_tables attributes collections_log collectors columns kept_tables recorders "
     "report returned tables text units ",
@@ -118,6 +116,7 @@ MOVED = {
     "quorumlab.sim_core.model_settings": ["sim_core.schema"],
     "quorumlab.sim_core.needs": ["sim_core.model_interface.needs"],
     "quorumlab.sim_core.operations": ["sim_core.ledger.operations"],
+    "quorumlab.sim_core.compat.first_optimisation": ["sim_core.compat.result_files"],
     "quorumlab.sim_core.plugins": ["sim_core.built_in.engine.plugins"],
     "quorumlab.sim_core.project": ["sim_core.system.folders.project"],
     "quorumlab.sim_core.rules": ["sim_core.model_interface.rules"],
@@ -380,5 +379,7 @@ class _View(ModuleType):
         for module in () if name.startswith("__") else modules:
             if hasattr(module, current):
                 found = getattr(module, current)
+                from quorumlab.sim_core.compat.plugins import old_base_class
+
                 return old_base_class(found) if is_first and isinstance(found, type) else found
         raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")

@@ -75,3 +75,11 @@ def _is_chart(folder: Path, name: str) -> bool:
     png = path.with_suffix(".png")
     drawing = svg.read_bytes() if path in (svg, png) and svg.is_file() and png.is_file() else b""
     return b'class="chart' in drawing and b"<metadata" not in drawing
+
+
+def keep_first_optimisation(folder: Path) -> None:
+    """Move aside an `optimisation.json` of the first release, which could have several goals."""
+    path = folder / "optimisation.json"
+    kept = folder / "optimisation-0.1.json"
+    if path.is_file() and not kept.exists() and b'"importances":' in path.read_bytes():
+        path.rename(kept)

@@ -7,9 +7,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.config.factors import Factor, Range
-from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.text.messages import joined, shortened
 
-MAX_NAMED = 12
 MAX_VALUE = 80
 
 
@@ -25,17 +24,6 @@ class Cited(NamedTuple):
 
 
 Sentence = str | Cited
-
-
-def joined(parts: Iterable[str], separator: str = ", ") -> str:
-    """Return the first parts as a list with "and"."""
-    all_parts = list(parts)
-    *first, last = all_parts[:MAX_NAMED] or [""]
-    n_more = len(all_parts[MAX_NAMED:])
-    if n_more:
-        first = [*first, last]
-        last = f"{n_more:,} more"
-    return f"{separator.join(first)} and {last}" if first else last
 
 
 def span_of(counts: Iterable[int], noun: str) -> str:

@@ -15,6 +15,7 @@ from quorumlab.sim_core.metrics.expressions import (
     IN_GROUP,
     LENGTH,
     Expression,
+    is_malformed,
     parse_expression,
     parse_threshold,
 )
@@ -120,7 +121,8 @@ class Meanings:
         if name == COST and self.has_cost:
             return Metric(Direction.LOWER)
         if name not in self.defined:
-            return self._of_metric(name)
+            is_formula = name not in self.declared and is_malformed(name)
+            return self._of_formula(name) if is_formula else self._of_metric(name)
         formula, better = self.defined[name]
         meaning = self._of_formula(formula) if formula != name else self._of_metric(name)
         if name in self.declared:  # what is said about the outcome itself comes first

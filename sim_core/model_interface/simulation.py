@@ -59,7 +59,7 @@ class Progress:
     - `warnings`: shown wherever the results are. Each is a `Doubt.to_json()` or a sentence.
     - `length`: the number of steps of a run that has ended by itself. `is_cut_off` is true if the
       run was still going at a horizon that the user did not choose. That gets a warning if
-      another run has ended, or if `can_end` says that the model has an end of its own.
+      another run has ended, or if `can_end` says that the model may end by itself.
     - `units`: the unit of each metric in this run, by name.
     - `doubts`: such a warning for each setting that may have no effect, by its key.
     - `reproducible`, `gets_no_seed` and `seed_advice`: see `SeedCheck`.

@@ -29,7 +29,6 @@ import pandas as pd
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.tables.behavior_space import as_table
 from quorumlab.sim_core.tables.numbers import (
-    TOTAL,
     decimal_signs,
     is_number,
     is_numeric,
@@ -325,7 +324,7 @@ def _remarks(data: dict[int, Row]) -> list[int]:
     for number in reversed(data):
         first = firsts[number]
         is_footnote = sum(map(bool, data[number])) == 1 and not is_number(first)
-        is_remark = counts[first] == 1 and (is_footnote or TOTAL.fullmatch(first))
+        is_remark = counts[first] == 1 and is_footnote
         if not (is_remark or number in found or is_summary(data[number], [*data.values()])):
             break
         found.add(number)

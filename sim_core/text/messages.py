@@ -19,6 +19,8 @@ SHOWN_END = 16
 """Characters kept from the end of a truncated string."""
 MAX_ERRORS = 10
 MAX_REASON = 400
+MAX_NAMED = 12
+"""The most items of a list in a sentence."""
 MAX_NAMES = 20
 
 
@@ -148,14 +150,29 @@ def expect_known(what: str, asked: Iterable[str], known: Sequence[str], key: str
             raise kind(f"no {what} {name!r}: {hint}", code=code, subjects=(name,))
 
 
+def joined(
+    parts: Iterable[str], separator: str = ", ", *, limit: int = MAX_NAMED, last: str = " and "
+) -> str:
+    """Join the first parts of a list, and count the rest.
+
+    >>> joined("abc"), joined("abcde", limit=2)
+    ('a, b and c', 'a, b and 3 more')
+    """
+    all_parts = list(parts)
+    n_more = len(all_parts) - limit
+    if n_more > 0:
+        return f"{separator.join(all_parts[:limit])} and {n_more:,} more"
+    *first, final = all_parts or [""]
+    return f"{separator.join(first)}{last}{final}" if first else final
+
+
 def listed(texts: Sequence[str]) -> str:
-    """Join the first MAX_NAMES items with commas and count the rest.
+    """Join names with commas alone, as error messages do.
 
     >>> listed(["a", "b"])
     'a, b'
     """
-    rest = len(texts) - MAX_NAMES
-    return ", ".join(texts[:MAX_NAMES]) + (f" and {rest} more" if rest > 0 else "")
+    return joined(texts, limit=MAX_NAMES, last=", ")
 
 
 def counted(n: int, noun: str) -> str:

@@ -68,7 +68,7 @@ class FirstLook(Frozen):
     """The metrics that changed both before and after they were collected."""
     failure: str | None = None
     can_end: Added[bool | None] = None
-    """Whether the code that the steps have loaded can clear `running`. None in older trials."""
+    """Whether the model has a boolean `running`, with which it may end a run. None in older trials."""
     has_dictionaries: Added[bool | None] = None
     """Whether the model reports nothing, but has dictionaries. None in older trials."""
     has_states: Added[bool | None] = None
@@ -105,7 +105,7 @@ class Binding(Frozen):
     stop_when: str | None = Field(None, pattern=STOP_WHEN)
     """As the setting. With None, only a `running` that is the boolean False ends a run."""
     can_end: Added[bool] = False
-    """Whether the model is known to have a way to end a run of steps by itself."""
+    """Whether the model has a way to end a run of steps by itself. It may never use that way."""
     source: Source | None = None
     """Where the metrics of a step come from, as far as that is known before a run."""
     read_again: tuple[str, ...] = ()

@@ -8,7 +8,8 @@ from typing import NamedTuple
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.prose import MAX_NAMED, Cited, equations, span_of
+from quorumlab.sim_core.findings.prose import Cited, equations, span_of
+from quorumlab.sim_core.text.messages import MAX_NAMED
 from quorumlab.tasks.report.origin import Origin, code_of
 from quorumlab.tasks.report.references import REFERENCES
 

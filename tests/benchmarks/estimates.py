@@ -23,7 +23,7 @@ from quorumlab.flows.speed.benchmarks.shapes import scaled, shapes
 from quorumlab.flows.speed.estimates.totals import Cost
 
 MODELS = (Path(workloads.__file__), Path(__file__).with_name("mesa_tools") / "wealth.py")
-UNITS = {"s": 1, "minutes": 60, "hours": 3600, "MB": 1}
+UNITS = {"s": 1, "min": 60, "h": 3600, "MB": 1}
 RUN = (sys.executable, "-m", "quorumlab.flows.cli.main", "run")
 
 
@@ -45,8 +45,11 @@ def cases(scale: float) -> dict[str, list[str]]:
 def estimated(arguments: Sequence[str], folder: Path) -> Cost:
     """Return what a dry run prints."""
     printed = subprocess.check_output([*RUN, *arguments, "--dry-run"], cwd=folder, text=True)
-    figures = re.findall(r"^(?:time|memory|disk) +about ([\d,.]+) (\w+)", printed, re.MULTILINE)
-    return Cost(*(float(number.replace(",", "")) * UNITS[unit] for number, unit in figures))
+    figures = re.findall(
+        r"^(?:time|memory|disk) +about ((?:[\d,.]+ (?:s|min|h|MB) )+)", printed, re.MULTILINE
+    )
+    parts = (re.findall(r"(\S+) (\w+)", figure.replace(",", "")) for figure in figures)
+    return Cost(*(sum(float(number) * UNITS[unit] for number, unit in part) for part in parts))
 
 
 def measured(arguments: Sequence[str], folder: Path) -> Cost:

@@ -1,10 +1,16 @@
 """A pytest plug-in that divides the tests by their recorded durations.
 
     --part 3/12         one of twelve parts of about equal length
+    --night today       of the long nightly tests, only those of one weekday, from 1 (Monday) to 7
     --share COMMIT      of the nightly tests, only the quick ones and a few that this string draws
     --record-durations  update the durations of the tests that pass
 
 A test is nightly if it is in tests/nightly, or has the mark `nightly`.
+
+The long tests take turns, so that a night stays within `NIGHT_SECONDS`. Most of them test a statistical
+claim with fixed seeds, and would lose their power with a smaller sample. So each one keeps its size, and
+runs once a week. The tests that generate their cases draw new ones every day, and are short enough to run
+every night.
 """
 
 import hashlib
@@ -24,6 +30,9 @@ DURATIONS = FOLDER / "durations.json"
 FILE_DURATIONS = FOLDER.parent / "durations.json"
 """Seconds by file, for all tests that are not nightly. Files of less than a second are left out."""
 UNKNOWN_SECONDS = 10
+NIGHT_SECONDS = 4 * 3_600
+LONG_SECONDS = 150
+NIGHTS = range(1, 8)
 SHARE_SECONDS = 45
 QUICK_SECONDS = 2
 """A nightly test is in every share if it takes at most this long, and so does its file's set-up."""
@@ -31,6 +40,12 @@ QUICK_SECONDS = 2
 
 def pytest_addoption(parser):
     parser.addoption("--part", metavar="K/N", help="run part K of N of the tests")
+    parser.addoption(
+        "--night",
+        choices=["all", "today", *map(str, NIGHTS)],
+        default="all",
+        help="run the long tests of a weekday",
+    )
     parser.addoption("--share", metavar="COMMIT", help="run the nightly tests that a commit draws")
     parser.addoption(
         "--record-durations", action="store_true", help="update the files durations.json"
@@ -51,10 +66,14 @@ def pytest_itemcollected(item):
 
 @pytest.hookimpl(tryfirst=True)  # before -k and -m, so that they do not change the parts
 def pytest_collection_modifyitems(config, items):
-    if config.option.part is None and config.option.share is None:
+    night = config.option.night
+    if config.option.part is None and config.option.share is None and night == "all":
         return
     nightly = [item.nodeid for item in items if item.get_closest_marker("nightly")]
     regular = [item.nodeid for item in items if not item.get_closest_marker("nightly")]
+    if night != "all":
+        weekday = int(time.strftime("%u", time.gmtime()) if night == "today" else night)
+        nightly = of_night(nightly, recorded(), weekday)
     if config.option.share is not None:
         online = {item.nodeid for item in items if "package_index" in item.fixturenames}
         offline = [test for test in nightly if test not in online]
@@ -93,6 +112,18 @@ def seconds_of(tests, durations):
     """Return how long tests take together."""
     set_up = sum(durations.get(file, 0) for file in sorted(set(map(file_of, tests))))
     return set_up + sum(durations.get(test, UNKNOWN_SECONDS) for test in tests)
+
+
+def of_night(tests, durations, weekday):
+    """Return all short tests, and the long ones whose turn it is. The turns are of about equal length."""
+    long = sorted(
+        (test for test, seconds in durations.items() if "::" in test and seconds > LONG_SECONDS),
+        key=lambda test: (-durations[test], test),
+    )
+    turns = {night: [] for night in NIGHTS}
+    for test in long:
+        min(turns.values(), key=lambda turn: seconds_of(turn, durations)).append(test)
+    return [test for test in tests if test not in long or test in turns[weekday]]
 
 
 def split(tests, durations, n_parts):

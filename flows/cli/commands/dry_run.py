@@ -32,6 +32,7 @@ from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_result
 
@@ -150,11 +151,11 @@ def _trial_lines(plan: Plan, trials: Mapping[int, TriedRun]) -> Iterator[Note]:
     point = max(trials, key=lambda point: trials[point].seconds)
     longest = trials[point]
     shortest = min(trial.seconds for trial in trials.values())
-    text = _format_duration(longest.seconds)
+    text = in_units(longest.seconds)
     if not longest.segments:
         text = f"over {text}; the trial was stopped at that point"
     elif longest.seconds > 2 * shortest:
-        text = f"{_format_duration(shortest)} to {text} ({plan.labels[point]})"
+        text = f"{in_units(shortest)} to {text} ({plan.labels[point]})"
     if any(trial.share < 1 for trial in trials.values()):
         text += ", judging by the first steps"
     if len(trials) < len(plan.labels):
@@ -174,7 +175,7 @@ def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
     cost = totals.cost
     workers = f"{totals.n_workers} worker{'' if totals.n_workers == 1 else 's'}"
     work = f"with {workers}" if totals.n_workers else "with no run left to simulate"
-    yield Note("time", f"{about} {_format_duration(cost.seconds)} {work}, from start-up to results")
+    yield Note("time", f"{about} {in_units(cost.seconds)} {work}, from start-up to results")
     memory = f"{about} {_format_number(cost.memory_mb)} MB resident at the peak, in all processes together"
     if totals.results_mb > NOTABLE_MB:
         memory += (
@@ -198,21 +199,6 @@ def _shortage_warnings(totals: Totals, config: ExperimentConfig) -> Iterator[Not
     if totals.cost.disk_mb > free_mb:
         text = f"the disk has only {_format_number(free_mb)} MB free. {advice}, or choose another workspace"
         yield Note("note", text, is_warning=True)
-
-
-def _format_duration(seconds: float) -> str:
-    """Format a duration in seconds, minutes or hours.
-
-    >>> _format_duration(0.00123), _format_duration(1234), _format_duration(123456)
-    ('0.0012 s', '21 minutes', '34 hours')
-    """
-    if seconds < 120:
-        return f"{_format_number(seconds)} s"
-    return (
-        f"{_format_number(seconds / 60)} minutes"
-        if seconds < 7200
-        else f"{_format_number(seconds / 3600)} hours"
-    )
 
 
 def _format_number(value: float) -> str:

@@ -30,7 +30,6 @@ from quorumlab.flows.experiment import expect_finished, report_experiment
 from quorumlab.flows.failed_extension import SIZES, take_back
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.lost_tables import runs_with_lost_tables
-from quorumlab.flows.stored_settings import stored_config, stored_experiment
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.config import ExperimentConfig
@@ -141,6 +140,7 @@ def resume_experiment(
         RunFailed: a run failed or is invalid.
     """
     from quorumlab.flows.cli.commands.extend import extended, read_keys
+    from quorumlab.flows.stored_settings import stored_config, stored_experiment
 
     keys = read_keys(overrides)
     terminal = Terminal(console or Console(highlight=False))

@@ -6,6 +6,7 @@ import math
 from collections.abc import Sequence
 
 from quorumlab.sim_core.analysis.intervals import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
+from quorumlab.sim_core.text.messages import joined
 
 MAX_NAMED = 4
 MAX_NAMED_CHARACTERS = 70
@@ -96,11 +97,7 @@ def some(labels: Sequence[str]) -> str:
     >>> some(["a", "b", "c"]), some(list("abcdefg"))
     ('a, b and c', 'a, b, c, d and 3 more')
     """
-    named = list(map(_enclosed, first_few(labels)))
-    *first, last = (
-        named if len(named) == len(labels) else [*named, f"{len(labels) - len(named):,} more"]
-    )
-    return f"{', '.join(first)} and {last}" if first else last
+    return joined(map(_enclosed, labels), limit=len(first_few(labels)))
 
 
 def first_few(labels: Sequence[str]) -> tuple[str, ...]:

@@ -19,7 +19,7 @@ import pandas as pd
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.analysis.estimates import Estimate
 from quorumlab.sim_core.analysis.events import Values
-from quorumlab.sim_core.analysis.named_outcomes import setting_of
+from quorumlab.sim_core.analysis.run_formulas import setting_of
 from quorumlab.sim_core.analysis.running_sums import Flags
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures.arrangement import Arrangement

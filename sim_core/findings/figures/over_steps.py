@@ -25,7 +25,7 @@ from quorumlab.sim_core.analysis.curves import CARRIED
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.frames import without_settings
 from quorumlab.sim_core.analysis.intervals import Samples
-from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting
+from quorumlab.sim_core.analysis.run_formulas import is_numeric_setting
 from quorumlab.sim_core.analysis.series_outcomes import LIKE_A_TIME
 from quorumlab.sim_core.analysis.stored_bands import MAX_VALUES
 from quorumlab.sim_core.config.figures import STEP

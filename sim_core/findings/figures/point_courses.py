@@ -24,10 +24,10 @@ from quorumlab.sim_core.analysis.bands import LEVELS
 from quorumlab.sim_core.analysis.estimates import Estimate, relative
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.intervals import Samples
-from quorumlab.sim_core.analysis.named_outcomes import setting_of
 from quorumlab.sim_core.analysis.per_draw import has_several_seeds
 from quorumlab.sim_core.analysis.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.run_formulas import setting_of
 from quorumlab.sim_core.analysis.running_sums import Curve, RunningSums
 from quorumlab.sim_core.config.figures import STEP
 from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, drawable

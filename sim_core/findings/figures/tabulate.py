@@ -9,8 +9,8 @@ from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
 from quorumlab.sim_core.analysis.curves import series_behind
 from quorumlab.sim_core.analysis.estimates import Estimate
-from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.run_formulas import is_numeric_setting
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures import distributions, values

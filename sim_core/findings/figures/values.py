@@ -12,8 +12,8 @@ import pandas as pd
 from quorumlab.sim_core.analysis.categories import category_names, shares_of_category
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.measurements import per_measurement
-from quorumlab.sim_core.analysis.named_outcomes import is_numeric_setting, with_formulas
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
+from quorumlab.sim_core.analysis.run_formulas import is_numeric_setting, with_formulas
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.analysis.state_counts import count_names
 from quorumlab.sim_core.errors import UserError

@@ -10,7 +10,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.charts.sections import Section
 from quorumlab.sim_core.findings.findings import Findings, NextStep
-from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words, joined, span_of
+from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words, span_of
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.findings.terms import (
     factor_term,
@@ -25,6 +25,7 @@ from quorumlab.sim_core.methods.calibration.findings import (
 )
 from quorumlab.sim_core.methods.wording import as_limitation
 from quorumlab.sim_core.text.escaping import csv_lines, mlflow_keys
+from quorumlab.sim_core.text.messages import joined
 
 CALIBRATION = "calibration.json"
 POSTERIOR = "posterior.csv"

@@ -10,7 +10,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.intervals import in_words
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.point_tables import settings_in_words
-from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words, joined
+from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.findings.terms import (
     factor_term,
@@ -22,6 +22,7 @@ from quorumlab.sim_core.methods.search.report import Optimisation, verdict
 from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.text.messages import joined
 
 MAX_ROWS = 10
 MAX_FAILED = 5

@@ -14,16 +14,15 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.config.factors import Distribution, bounded
 from quorumlab.sim_core.findings.prose import (
-    MAX_NAMED,
     Cited,
     Sentence,
     equations,
     factors_in_words,
-    joined,
     span_of,
     values_as_text,
 )
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.text.messages import MAX_NAMED, joined
 
 SAMPLES = {
     "random": ("at random", ""),

@@ -12,7 +12,7 @@ from quorumlab.sim_core.analysis.comparison.findings import ALPHA
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.prose import Cited, Sentence, joined
+from quorumlab.sim_core.findings.prose import Cited, Sentence
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.until.stopping import Stop, counts_so_far, stops_of
@@ -21,6 +21,7 @@ from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_registry import expect_metrics, load_model
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.messages import joined
 
 
 class UntilMethod(Method):

@@ -128,7 +128,7 @@ def detected(
         corrections=_true_keys(corrections),
         confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
         trial=trial,
-        can_end=kind == "agentpy" and not method and description["can_end"],
+        can_end=kind == "agentpy" and not method,
         **seeds.fields(),
     )
     simulation = settings.simulation.model_copy(update={"steps": steps})
@@ -315,7 +315,7 @@ def _of_steps(
     return binding.model_copy(
         update={
             "stop_when": settings.stop_when or stop_when,
-            "can_end": _can_end(settings.stop_when or stop_when, description, seen),
+            "can_end": _can_end(settings.stop_when or stop_when, seen),
             "source": "metrics" if description["has_metrics"] else seen.source,
             "read_again": read_again,
             "own_way": own_way,
@@ -339,9 +339,9 @@ def _may_name_arrays(settings: ExternalSettings, loaded: LoadedModel) -> bool:
     return bool(own) and "numpy" in loaded.checkout.version.modules
 
 
-def _can_end(stop_when: str | None, description: Description, trial: FirstLook) -> bool:
-    if stop_when in (None, "not running"):  # `init` writes the latter for every Mesa model
-        return bool(description["can_end"] or trial.can_end)
+def _can_end(stop_when: str | None, trial: FirstLook) -> bool:
+    if stop_when is None:
+        return bool(trial.can_end)
     return stop_when != "never"
 
 

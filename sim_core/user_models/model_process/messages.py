@@ -154,6 +154,5 @@ class Description(TypedDict, total=False):
     has_collector: bool
     is_mesa: bool
     is_scheduled: bool
-    can_end: bool
     uncalled_setup: list[str]
     step_advice: str

@@ -173,6 +173,8 @@ def test_the_first_study_of_a_project_is_the_last_sweep():
     said = attempt("+study=example", "experiment.replicates=3").out
     assert "6 of 6 runs finished (6 reused)" in said
     assert "default_model" not in said
+    study = yaml.safe_load(Path("conf/study/example.yaml").read_text())
+    assert study["points"] == {"grid": ["parameters.staff=1,2"]}
 
 
 def test_an_edit_does_not_turn_the_table_and_a_metric_keeps_its_direction():

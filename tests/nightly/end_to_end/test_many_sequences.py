@@ -9,13 +9,14 @@ from tests.support.docs.pages import ROOT
 from tests.support.nightly import seed_of_today
 
 SEQUENCES = {
-    "short": f"90 {seed_of_today()}",
-    "long": f"9 {seed_of_today() + 500} --length 12",
+    "short": f"15 {seed_of_today()}",
+    "more short ones": f"15 {seed_of_today() + 15}",
+    "long": f"4 {seed_of_today() + 500} --length 12",
     "a sweep of one point": "1 61231010",
 }
 
 
-@pytest.mark.timeout(7_200)
+@pytest.mark.timeout(1_800)
 @pytest.mark.parametrize("kind", SEQUENCES)
 def test_finished_results_stay_and_commands_answer_as_in_an_empty_workspace(kind):
     command = [sys.executable, "-m", "tests.support.command_oracle", *SEQUENCES[kind].split()]

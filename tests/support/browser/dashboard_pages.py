@@ -64,6 +64,14 @@ class Dashboard:
         """The report within the page."""
         return self.page.frame_locator("iframe")
 
+    def refresh_every_second(self) -> None:
+        """Let the page read the ledger each second."""
+        slider = self.slider("Refresh interval")
+        slider.press("Home")
+        slider.press("ArrowRight")
+        expect(slider).to_have_value("1")
+        self.wait_until_idle()
+
     def slider(self, label: str) -> Locator:
         """Return the slider whose name begins with a label."""
         return self.page.get_by_role("slider", name=re.compile(f"^{re.escape(label)}"))

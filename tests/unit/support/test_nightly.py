@@ -6,11 +6,15 @@ import pytest
 
 from tests.support.docs.pages import ROOT
 from tests.support.nightly import (
+    NIGHT_SECONDS,
+    NIGHTS,
     SHARE_SECONDS,
     STORY,
     draw,
+    of_night,
     read_part,
     recorded,
+    seconds_of,
     split,
     split_regular,
 )
@@ -63,3 +67,17 @@ def test_recorded_durations_are_of_tests_that_exist():
     assert recorded(), "CI would run no nightly test"
     for file, _, name in {re.sub(r"\[.*", "", test).partition("::") for test in recorded()}:
         assert f"def {name}" in (ROOT / file).read_text(), "delete its lines in durations.json"
+
+
+def test_short_tests_run_every_night_and_each_long_one_once_a_week():
+    seconds = {"short.py::0": 10, "short.py": 500} | {f"long.py::{n}": 200 + n for n in range(14)}
+    tests = ["new.py::0", *(test for test in seconds if "::" in test)]
+    nights = [of_night(tests, seconds, night) for night in NIGHTS]
+    assert [(night[:2], len(night)) for night in nights] == [(tests[:2], 4)] * 7
+    assert sorted(test for night in nights for test in night[2:]) == sorted(tests[2:])
+
+
+@pytest.mark.parametrize("night", NIGHTS)
+def test_night_takes_at_most_four_hours(night):
+    tests = of_night([test for test in recorded() if "::" in test], recorded(), night)
+    assert seconds_of(tests, recorded()) <= NIGHT_SECONDS, "make the longest tests cheaper"

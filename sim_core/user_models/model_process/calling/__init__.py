@@ -6,7 +6,7 @@ Models have no common interface, and must run unchanged. A model may be a functi
 Once, to describe the model:
 
 1. `loading` imports it. `head_start` can import its libraries ahead of time.
-2. `facts` lists the ways to run it and their parameters. `source` and `own_end` add what only its
+2. `facts` lists the ways to run it and their parameters. `source` adds what only its
    source code shows. For a script, `constants` finds the parameters, with `assignments` and
    `literals`, and `notebooks` turns a notebook into a script. For a command, `requirements` lists
    the packages that it may load.

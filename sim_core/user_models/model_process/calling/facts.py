@@ -10,7 +10,6 @@ from ..messages import Description
 from ..protocol import NeedsWrapper
 from .adapters import AgentPy, Function, HydraApp, Method, Steps
 from .hydra_app import is_hydra_app
-from .own_end import can_end_itself
 from .source import names_in
 
 RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
@@ -21,7 +20,6 @@ OF_UNKNOWN_CLASS: Description = {
     "has_collector": False,
     "is_mesa": False,
     "is_scheduled": False,
-    "can_end": False,
     "uncalled_setup": [],
 }
 """The facts about the model that a function may return. Only a trial can tell more."""
@@ -43,7 +41,7 @@ def facts_of(factory: Any, method: str, name: str) -> Description:
             "" if inspect.getattr_static(factory, "run").__module__ == "agentpy.model" else "run"
         )
         signatures = {own_run: AgentPy(factory).signature()}
-        return {"form": "agentpy", "signatures": signatures, "can_end": can_end_itself(factory)}
+        return {"form": "agentpy", "signatures": signatures}
     own = _own_methods(factory)
     in_constructor = names_in(factory.__init__)
     runs = [each for each in RUN_METHODS if each in own] if method in ("", "step") else [method]
@@ -64,7 +62,6 @@ def facts_of(factory: Any, method: str, name: str) -> Description:
         "has_collector": "datacollector" in in_constructor,
         "is_mesa": is_from(factory, "mesa"),
         "is_scheduled": is_from(factory, "mesa") and hasattr(factory, "run_for"),
-        "can_end": "step" in signatures and can_end_itself(factory),
         "uncalled_setup": [each for each in SETUP_METHODS if _is_uncalled(factory, each)],
     }
 

@@ -34,11 +34,20 @@ class UnclearDecimals(ValueError):
 
 
 def is_summary(row: Sequence[str], rows: Sequence[Sequence[str]]) -> bool:
-    """Return whether one of the last rows names a statistic in a column in which the others count.
+    """Return whether one of the last rows has the label of a summary.
+
+    Either it is the only row that begins with a word such as `Total`, or it names a statistic in a
+    column in which the other rows count.
 
     >>> is_summary(["2", "SE", "5"], [["0", "1", "10"], ["1", "2", "20"], ["2", "SE", "5"]])
     True
     """
+    first = next(filter(None, row), "")
+    if (
+        TOTAL.fullmatch(first)
+        and sum(next(filter(None, other), "") == first for other in rows) == 1
+    ):
+        return True
     for place, cell in enumerate(row):
         if STATISTIC.fullmatch(cell):
             column = [other[place] for other in rows if len(other) > place]

@@ -25,7 +25,6 @@ from typing import Any, NamedTuple
 from ..protocol import Unusable, Values, doubt
 from .cell_rules import (
     STATISTIC,
-    TOTAL,
     USE_POINTS,
     UnclearDecimals,
     decimal_sign,
@@ -232,12 +231,8 @@ def _without_totals(rows: list[list[str]], delimiter: str) -> list[list[str]]:
 
     Among rows with names, `mean` or `total` may be a result like any other. It goes only if it is their sum.
     """
-    firsts = [next(filter(None, row), "") for row in rows]
     n = len(rows)
-    while n > 1:
-        is_total = TOTAL.fullmatch(firsts[n - 1]) and firsts.count(firsts[n - 1]) == 1
-        if not (is_total or is_summary(rows[n - 1], rows)):
-            break
+    while n > 1 and is_summary(rows[n - 1], rows):
         n -= 1
     if n == len(rows) or not _name_rows([_cell(row[0], delimiter) for row in rows]):
         return rows[:n]

@@ -22,10 +22,9 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from ..calling.own_end import can_end_itself
 from ..calling.stepping import Stepper
 from ..calling.stopping import is_boolean
-from ..hooks import before_call, is_from
+from ..hooks import before_call
 from ..messages import Response
 from ..protocol import Values
 from ..reading.attributes import may_have_results_in_dictionaries, optional
@@ -69,7 +68,7 @@ def try_out(stepper: Stepper, horizon: int) -> Values:
             break
     return {
         "running": running,
-        "can_end": can_end_itself(type(stepper.model), _agent_classes(stepper.model)),
+        "can_end": running == "boolean",
         "source": stepper.source,
         "metrics": list(names),
         "has_dictionaries": stepper.falls_back and _has_dictionaries(stepper),
@@ -96,11 +95,6 @@ def sample_tables(stepper: Stepper, horizon: int) -> Response:
     n_collected = max((len(notes_of(each)["steps"]) for each in collectors), default=stepper.length)
     keep(stepper.report, stepper.tables())
     return {"records": stepper.report.records, "length": stepper.length, "collections": n_collected}
-
-
-def _agent_classes(model: Any) -> list[type]:
-    kinds = optional(model, "agent_types", ()) if is_from(type(model), "mesa") else ()
-    return [each for each in kinds if isinstance(each, type)] if isinstance(kinds, list) else []
 
 
 def _kind_of_running(model: Any) -> str | None:

@@ -111,8 +111,17 @@ def test_stop_when_says_whether_there_is_an_end(stop_when, n):
     assert sum("cut off" in each for each in found.warnings) == n
 
 
+@pytest.mark.parametrize(
+    ("model", "n"), [("m.py:Year", 1), ("plant.py:Plant", 1), ("m.py:Tank", 0)]
+)
+def test_default_length_gets_a_warning_if_the_model_has_a_flag_to_end_it(model, n):
+    hours = ["parameters.hours=1"] if model.endswith("Tank") else []
+    found = ran("--model", model, *hours, ONE, UNCHECKED)
+    assert sum("cut off at step 100" in warning for warning in found.warnings) == n
+
+
 def test_clock_after_collect_is_not_read_again_whatever_a_release_has_stored(monkeypatch):
-    plant, try_out = ("--model", "plant.py:Plant", ONE), trials._try_out
+    plant, try_out = ("--model", "plant.py:Plant", ONE, "simulation.steps=100"), trials._try_out
     released = {"collects": {"datacollector": "first"}, "can_end": None}
     with monkeypatch.context() as patch:
         patch.setattr(trials, "_try_out", lambda *a: try_out(*a).model_copy(update=released))
@@ -123,7 +132,7 @@ def test_clock_after_collect_is_not_read_again_whatever_a_release_has_stored(mon
 
 
 def test_change_that_the_trial_has_missed_gets_a_warning():
-    late = "--model", "plant.py:Late", "parameters.opens=30", ONE, UNCHECKED
+    late = "--model", "plant.py:Late", "parameters.opens=30", ONE, UNCHECKED, "simulation.steps=100"
     (warning,) = ran(*late).warnings
     assert "collect.again=false" in warning
     found = ran(*late, "collect.again=false")

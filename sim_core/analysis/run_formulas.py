@@ -1,0 +1,115 @@
+"""Evaluate formulas such as `cases / size` for each run, from its metrics and its numeric settings.
+
+Named outcomes, the `y` of a figure, `--metric` and `load(metrics=...)` all use this module.
+`metrics/arithmetic.py` parses the formulas, and `series.with_expressions` reads their operands.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from functools import partial
+
+from quorumlab.sim_core.analysis.interventions import change_step
+from quorumlab.sim_core.analysis.metric_columns import RunMetrics
+from quorumlab.sim_core.analysis.records import RunRecord, with_metrics
+from quorumlab.sim_core.metrics.arithmetic import (
+    Formula,
+    FormulaError,
+    Number,
+    Undefined,
+    parse_formula,
+)
+from quorumlab.sim_core.metrics.expressions import parse_threshold
+from quorumlab.sim_core.runs.derived import ABSENT
+from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.namesakes import ambiguous_name, overwritten_by
+
+STEPS = "simulation.steps"
+
+
+def with_formulas(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[RunRecord]:
+    """Return the runs with a metric for each formula. The runs must already have all operands.
+
+    Raises:
+        ConfigurationError: A name is ambiguous; see `setting_of`.
+    """
+    reasons = Counter[tuple[str, str]]()
+    return with_metrics(
+        runs, lambda run: formula_values(formulas, run, reasons) if run.metrics else {}
+    )
+
+
+def formula_values(
+    formulas: Mapping[str, Formula],
+    run: RunRecord,
+    reasons: Counter[tuple[str, str]],
+    tolerated: tuple[type[Exception], ...] = (Undefined,),
+) -> dict[str, float | None]:
+    """Return a run's outcomes, and count the `tolerated` errors that leave outcomes undefined."""
+    outcomes: dict[str, float | None] = {}
+    value_of = partial(_operand, run, outcomes)
+    for name, formula in formulas.items():
+        try:
+            outcomes[name] = float(formula.evaluate(value_of))
+        except tolerated as reason:
+            outcomes[name] = None
+            reasons[name, str(reason)] += 1
+    return outcomes
+
+
+def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
+    for values in (outcomes, run.metrics):
+        if name in values:
+            return values[name]
+    threshold = parse_threshold(name)
+    if threshold is not None and threshold.metric in outcomes:  # such as `missing(peak)`
+        return threshold.evaluate(outcomes[threshold.metric])
+    value = setting_of(run, name)
+    return value if isinstance(value, int | float) else None
+
+
+def setting_of(run: RunRecord, name: str, key: str = "") -> object:
+    """Return the run's setting for a name, or `ABSENT`. `key` is the formula's key, for errors.
+
+    Raises:
+        ConfigurationError: Both a parameter and the run's intervention have that name.
+    """
+    other = overwritten_by(run.config, name)
+    if other is not None and change_step(run) is not None:
+        raise ambiguous_name(name, other, key)
+    return _first_setting(run, name)
+
+
+def _first_setting(run: RunRecord, name: str) -> object:
+    if name == STEPS:  # no run key covers it
+        return run.horizon
+    settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
+    values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
+    return next((value for value in values if value is not ABSENT), ABSENT)
+
+
+def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:
+    """Return whether a name stands for a setting that is a number at some point."""
+    examples = {run.label: run for run in runs}.values()
+    return any(isinstance(_first_setting(run, name), int | float) for run in examples)
+
+
+def arithmetic_in(name: str) -> Formula | None:
+    """Return the formula in a name, or None if it is a single operand, a constant or unreadable.
+
+    Names often have a hyphen, so a plain difference needs spaces around its sign.
+
+    >>> arithmetic_in("a - b").operands, arithmetic_in("a-b")
+    (('a', 'b'), None)
+    >>> arithmetic_in("max(ill) / size").operands, arithmetic_in("max(ill)"), arithmetic_in("P(x")
+    (('max(ill)', 'size'), None, None)
+    """
+    if " - " not in name and re.fullmatch(r"[\w. -]+", name):
+        return None
+    try:
+        formula = parse_formula(name)
+    except FormulaError:
+        return None
+    return formula if formula.operands and formula.only_operand is None else None

@@ -1,0 +1,64 @@
+"""A formula means the same in `load`, in `compare` and as a named outcome."""
+
+import re
+
+import pytest
+
+import quorumlab
+from quorumlab.sim_core.errors import UserError
+from tests.support.commands.inline import call
+from tests.support.commands.projects import ran, shared_project
+
+TOWN = """
+class Town:
+    def __init__(self, size=10):
+        self.size, self.day = size, 0
+
+    def step(self):
+        self.day += 1
+
+    def metrics(self):
+        return {"ill": [2, 8, 4][self.day - 1], "beds": self.size // 2}
+"""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _experiment(tmp_path_factory):
+    with shared_project(tmp_path_factory, {"town.py": TOWN}):
+        sweep = "-m", "--model", "town.py:Town", "parameters.size=10,20", "simulation.steps=3"
+        ran(*sweep, "experiment.replicates=1", "outcomes.peak=max(ill)", name="town")
+        yield
+
+
+@pytest.mark.parametrize(
+    ("formula", "values"),
+    [
+        ("ill/size", [0.4, 0.2]),
+        ("max(ill) / size", [0.8, 0.4]),
+        ("max(ill)/min(ill)", [4, 4]),
+        ("peak - beds", [3, -2]),
+        ("peak > beds", [1, 0]),
+        ("max(ill)/size>0.5", [1, 0]),
+    ],
+)
+def test_load_computes_a_formula(formula, values):
+    assert quorumlab.load("town", metrics=[formula]).runs[formula].tolist() == values
+
+
+def test_compare_computes_a_formula():
+    done = call("compare", "town", "--metric", "100 * max(ill) / size:lower", columns=400)
+    assert done.code == 0, done
+    assert re.search(r"size +80 +40 +-40 ", done.out)
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("ilL / size", "no metric 'ilL'"),
+        ("ill-beds", "no metric 'ill-beds'"),
+        ("size", "no metric"),
+    ],
+)
+def test_unknown_name_is_refused(name, message):
+    with pytest.raises(UserError, match=message):
+        quorumlab.load("town", metrics=[name])
