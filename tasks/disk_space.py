@@ -83,6 +83,11 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
             key="collect.every",
             advice=f"Keep fewer steps, as with collect.every={every}",
         )
+    if kept > free_per_copy:
+        return (
+            f"about {decimal(copies * kept)}{checkpoint_note} unless runs end early, but only "
+            f"{decimal(free)} are free. To keep fewer steps, set collect.every"
+        )
     if first.shortened:
         return (
             f"{listed(first.shortened)}: only the last step is kept. Every step would take about "

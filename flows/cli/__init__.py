@@ -8,8 +8,8 @@ imported.
 1. `main.py` installs the signal handlers, and translates arguments from the syntax of earlier
    releases to the current syntax.
 2. Typer (`application.py`) calls a declaration in `experiments.py` (such as `run` and `status`),
-   `results.py` (`compare`, `archive`, `replay`), `project.py` (`init`), `speed.py` (`profile`,
-   `benchmark`), `services.py` (`up`, `clean`, `doctor`), `data.py` or `job.py`.
+   `results.py` (`compare`, `archive`, `replay`), `plot.py`, `project.py` (`init`), `speed.py`
+   (`profile`, `benchmark`), `services.py` (`up`, `clean`, `doctor`), `data.py` or `job.py`.
 3. The implementation does the work, and prints through `flows/terminal`.
 4. `main.py` ends the process. A `QuorumlabError` carries its message and exit code, and
    `library_errors.py` builds the message for any other exception.

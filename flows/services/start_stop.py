@@ -83,7 +83,9 @@ REPORT = "project: "
 """The prefix of the lines in which `register.py` reports on the user's deployments."""
 WARNING = "warning: "
 """The prefix of a warning. In the output of `register.py`, it follows `REPORT`."""
-WORKER_PORT = 4280
+WORKER_OFFSET = 80
+"""The port of Prefect's worker is this far above its server's. The worker opens its port last, so with a
+fixed one, two workspaces that start at the same time would both find it free."""
 RAY_PORT = 8265
 PAGES = {
     PREFECT: "start experiments (click Deployments)",
@@ -131,7 +133,7 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
         stop(service for service in recorded if service.name not in running)
         already_running = list(running.values())
         try:
-            _start_all(workspace, running, {RAY: RAY_PORT, **ports, WORKER: WORKER_PORT}, console)
+            _start_all(workspace, running, {RAY: RAY_PORT, **ports}, console)
         except BaseException:
             stop(service for service in running.values() if service not in already_running)
             write_services(workspace, already_running)
@@ -168,7 +170,8 @@ def _start_all(
     folder = workspace.folder
     password = password_of(folder) or new_password(folder)
     addresses: dict[str, str] = {}
-    for name, first_port in ports.items():
+    for name in (*ports, WORKER):
+        first_port = ports[name] if name in ports else _worker_port(addresses[PREFECT])
         taken = {int(address.rpartition(":")[2]) for address in addresses.values()}
         new_address = f"http://{HOST}:{free_port(first_port, taken)}"
         addresses[name] = (
@@ -201,6 +204,16 @@ def _start_all(
     start(WORKER)
     for name in (MLFLOW, WORKER, DASHBOARD):
         _await_answer(running[name], console)
+
+
+def _worker_port(prefect_address: str) -> int:
+    """Return the first port to try for Prefect's worker.
+
+    >>> _worker_port("http://127.0.0.1:4200"), _worker_port("http://127.0.0.1:65500")
+    (4280, 65420)
+    """
+    port = int(prefect_address.rpartition(":")[2])
+    return port + WORKER_OFFSET if port < 65_000 else port - WORKER_OFFSET
 
 
 def _start(folder: Path, name: str, program: Program, address: str) -> Service:

@@ -27,7 +27,6 @@ from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.metrics.arithmetic import Formula
 from quorumlab.sim_core.metrics.expressions import (
     FORMS,
     LENGTH,
@@ -143,16 +142,15 @@ def with_expressions(
     }
     if not formulas:
         return runs
-    results = {name: _results_in(formula, runs) for name, formula in formulas.items()}
-    operands = _with_plain_expressions(ledger, runs, list(chain(*results.values())))
-    known = metric_names(operands)
-    formulas = {name: formulas[name] for name in formulas if set(results[name]) <= set(known)}
-    return with_formulas(operands, formulas) if formulas else runs
-
-
-def _results_in(formula: Formula, runs: Sequence[RunRecord]) -> list[str]:
-    """Return the operands of a formula that are no settings."""
-    return [name for name in formula.operands if not is_numeric_setting(runs, name)]
+    # As in a named outcome, a result such as `length` goes before a setting of that name.
+    operands = list(chain.from_iterable(formula.operands for formula in formulas.values()))
+    with_operands = _with_plain_expressions(ledger, runs, operands)
+    known = metric_names(with_operands)
+    unknown = {name for name in operands if not (name in known or is_numeric_setting(runs, name))}
+    formulas = {
+        name: formulas[name] for name in formulas if unknown.isdisjoint(formulas[name].operands)
+    }
+    return with_formulas(with_operands, formulas) if formulas else runs
 
 
 def _with_plain_expressions(
@@ -401,7 +399,7 @@ def expect_named(
         if threshold is not None:
             expect_named(ledger, records, [threshold.metric], key)
         if (formula := arithmetic_in(name)) is not None:
-            results = _results_in(formula, records)
+            results = [name for name in formula.operands if not is_numeric_setting(records, name)]
             expect_named(ledger, with_expressions(ledger, records, results), results, key)
         stored = stored_series(ledger, records)
         expression = parse_expression(name, stored)

@@ -50,6 +50,8 @@ class Change:
     @property
     def figures(self) -> str:
         """The ratio and its interval in words."""
+        if math.isnan(self.ratio):
+            return "a time that is lost in noise"
         is_faster = self.verdict == Verdict.FASTER
         ratio, low, high = (
             1 / value if is_faster else value for value in (self.ratio, self.low, self.high)
@@ -97,7 +99,8 @@ def change_of(
     """
     n = min(len(new), len(old))
     if min(*new, *old) <= 0:  # a difference of two noisy times
-        ratio = float(np.median(new) / np.median(old)) if np.median(old) > 0 else math.nan
+        has_ratio = min(np.median(new), np.median(old)) > 0
+        ratio = float(np.median(new) / np.median(old)) if has_ratio else math.nan
         return Change(ratio, 0.0, math.inf, n, threshold)
     log_difference = difference_of(
         np.log(new), np.log(old), is_paired=is_paired, alpha=alpha, is_binary=False

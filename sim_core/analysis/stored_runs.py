@@ -23,6 +23,7 @@ from quorumlab.sim_core.analysis.designs import shared_seed_doubt
 from quorumlab.sim_core.analysis.measurements import resources_behind
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import PointOrigin, RunRecord
+from quorumlab.sim_core.analysis.run_formulas import arithmetic_in
 from quorumlab.sim_core.analysis.state_counts import with_all_states
 from quorumlab.sim_core.analysis.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.compat.plain_warnings import as_doubt
@@ -153,11 +154,7 @@ def run_records(
     late = dict(list(defined.items())[n_early:])
     records = with_named_outcomes(ledger, records, early)
     after_cost = {COST, *late} if weights else set()
-    on_cost = [
-        metric
-        for metric in named
-        if (threshold := parse_threshold(metric)) and threshold.metric in after_cost
-    ]
+    on_cost = [metric for metric in named if after_cost & _names_used_by(metric)]
     records = with_expressions(
         ledger,
         records,
@@ -183,9 +180,22 @@ def _own_section(experiment: Experiment, key: str) -> dict[str, Any]:
 def _n_before_cost(outcomes: Mapping[str, Definition]) -> int:
     """Return the number of outcomes before the first one that is named `cost` or uses the cost."""
     for index, (name, definition) in enumerate(outcomes.items()):
-        if COST in (name, *parse_formula(definition.formula).operands):
+        operands = parse_formula(definition.formula).operands
+        if COST in {name, *operands}.union(*map(_names_used_by, operands)):
             return index
     return len(outcomes)
+
+
+def _names_used_by(text: str) -> set[str]:
+    """Return the names from which a threshold or a formula is computed.
+
+    >>> sorted(_names_used_by("cost / ill")), _names_used_by("cost>5"), _names_used_by("cost")
+    (['cost', 'ill'], {'cost'}, set())
+    """
+    threshold = parse_threshold(text)
+    formula = arithmetic_in(text)
+    parts = [threshold.metric] if threshold else formula.operands if formula else []
+    return set(parts).union(*map(_names_used_by, parts))
 
 
 class _RecordMaker:

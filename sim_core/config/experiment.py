@@ -200,7 +200,7 @@ class TimeConfig(Frozen):
     """The duration of a step, for chart axes and sentences."""
 
     unit: str = Field("step", min_length=1, max_length=40)
-    """The unit of time that charts and sentences use, such as `day`."""
+    """The unit of time that charts and sentences use, such as `day`. Formulas always count steps."""
     per_step: Positive = 1.0
     """The length of one step in that unit."""
     start: float | None = None

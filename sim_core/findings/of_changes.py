@@ -13,6 +13,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     distinct,
     number_format,
     percent,
+    plain,
     probability,
     some,
 )
@@ -186,6 +187,9 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
         text = f"{subject} {UNSURE[verdict].format(where)}{_example(groups[verdict], largest)}"
         if verdict == Verdict.TOO_FEW:
             text = _inconclusive(groups[verdict], where, largest)
+            n_small = len(groups[Verdict.NO_DIFFERENCE])
+            if n_small:
+                text += f". At {n_small:,} more, the change is too small to matter"
         yield Statement(text, largest.caution)
         verdicts.append(verdict)
 
@@ -288,9 +292,10 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
     if regression.lost and not changed["now fail"] and old_metrics <= new_metrics:
         first, *others = regression.lost
         yield f"{first}, and {len(others):,} more" if others else first
+    gone = dict.fromkeys(run.label for run in before if run.label not in kept)
     alone = {
         "new points": [run.label for run in after if run.label not in regression.partners],
-        "points that are gone": [run.label for run in before if run.label not in kept],
+        "points that are gone": list(map(PointWords.of(before).in_text, gone)),
         "new metrics": sorted(new_metrics - old_metrics) if old_metrics else [],
         "metrics that are gone": sorted(old_metrics - new_metrics) if new_metrics else [],
     }
@@ -325,6 +330,8 @@ def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
 
 def _word(comparison: Comparison) -> str:
     word = "inconclusive" if comparison.verdict == Verdict.TOO_FEW else str(comparison.verdict)
+    if comparison.verdict == Verdict.NO_DIFFERENCE:
+        word = f"within ±{plain(comparison.smallest_effect)}"
     return f"{word} (caution)" if comparison.caution and comparison.is_finding else word
 
 

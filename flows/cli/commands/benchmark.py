@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -143,7 +144,8 @@ def show_report(
         name = row["name"]
         ratio = row.get("ratio", {"median": None})["median"]
         figures = (_format_number(row["median"]), _format_number(row["p95"]), row["unit"])
-        change_text = f"{change_by_case[name].ratio - 1:+.0%}" if name in change_by_case else ""
+        change = change_by_case[name].ratio - 1 if name in change_by_case else math.nan
+        change_text = "" if math.isnan(change) else f"{change:+.0%}"
         if name in slower:
             change_text += " regression"
         direction = trend([*medians[name], row["median"]])

@@ -9,14 +9,13 @@ import sys
 from collections.abc import Mapping
 from contextlib import chdir
 from pathlib import Path
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
-from hydra.core.override_parser.overrides_parser import OverridesParser
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
-from omegaconf import OmegaConf
 from rich.console import Console
 
-from quorumlab.flows.config.overrides import as_name, choose_model, for_hydra
+from quorumlab.flows.config.metric_overrides import quote_expressions
+from quorumlab.flows.config.overrides import as_name, choose_model
 from quorumlab.flows.config.registered import CLASSES, registration
 from quorumlab.flows.config.swept_policies import offered_settings
 from quorumlab.flows.environment import workspace_folder
@@ -211,15 +210,13 @@ def _user_model_files(
     )
     study = _study_name(folder, name)
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
-    swept, shared = _split_sweep(sweep)
-    if swept:
+    if sweep and all(PLAIN_KEY.fullmatch(key) for key in sweep):
         study_file = _render(
             "sweep.yaml",
             name=name,
             study=study,
             source=source,
-            shared=yaml_text(shared) if shared else "",
-            points=yaml_text({"points": {"grid": swept}}),
+            settings=yaml_text(_for_sweeper(sweep)),
         )
     else:
         study_file = _render("study.yaml", name=name, study=study, **_first_question(defaults))
@@ -260,25 +257,15 @@ def _last_sweep(folder: Path, model: ExternalSettings) -> tuple[str, dict[str, s
     return "", {}
 
 
-def _split_sweep(sweep: Mapping[str, str]) -> tuple[list[str], dict[str, Any]]:
-    """Return the overrides with several values, and the other settings as nested sections.
+def _for_sweeper(sweep: Mapping[str, str]) -> dict[str, str]:
+    """Return overrides with the quotes that Hydra needs, which the command line adds by itself.
 
-    Both are empty if a study cannot hold the sweep.
-
-    >>> _split_sweep({"parameters.size": "1,2", "+parameters.rate": "0.5", "check_seed": "false"})
-    (['parameters.size=1,2'], {'parameters': {'rate': 0.5}, 'check_seed': False})
+    >>> _for_sweeper({"parameters.size": "1,2", "outcomes.share": "max(ill)/size"})
+    {'parameters.size': '1,2', 'outcomes.share': "'max(ill)/size'"}
     """
-    if not all(PLAIN_KEY.fullmatch(key) for key in sweep):
-        return [], {}
-    swept = []
-    shared = OmegaConf.create()
-    for key, text in sweep.items():
-        override = OverridesParser.create().parse_override(for_hydra(f"{key}={text}"))
-        if override.is_sweep_override():
-            swept.append(f"{key}={text}")
-        else:
-            OmegaConf.update(shared, key.lstrip("+"), override.value())
-    return swept, cast("dict[str, Any]", OmegaConf.to_container(shared))
+    return {
+        key: quote_expressions(f"{key}={text}").partition("=")[2] for key, text in sweep.items()
+    }
 
 
 def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str]:

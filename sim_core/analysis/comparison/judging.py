@@ -107,11 +107,12 @@ def judged(
         cautions.append(ONLY_IF_EXACT)
     elif verdict == Verdict.UNTESTED:
         cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
+    family_size = family.n_main if column.is_main else family.n_all
     n_needed = None
     n_to_settle = None
     if verdict == Verdict.TOO_FEW:
-        n_needed = needed(estimate, smallest_effect, question.alpha, family.n_main)
-        n_to_settle = to_settle(estimate, smallest_effect, question.alpha, family.n_main)
+        n_needed = needed(estimate, smallest_effect, question.alpha, family_size)
+        n_to_settle = to_settle(estimate, smallest_effect, question.alpha, family_size)
     # The estimates count measurements, but the user sets replicates, and several may share one.
     runs_per_value = max(column.batch_sizes.get(label, 1) for label in evidence.labels)
     n_needed, n_to_settle = (
@@ -133,5 +134,5 @@ def judged(
         column.words,
         is_shifted=is_shifted,
         replicates_to_settle=n_to_settle,
-        family_size=family.n_main if column.is_main else family.n_all,
+        family_size=family_size,
     )

@@ -74,9 +74,11 @@ def intervals(source: Source, metrics: Sequence[str], colours: Colours) -> alt.T
     runs = per_draw([run for run in runs if run.label in labels])
     titles = [full_title(metric, meanings) for metric in metrics]
     parts = []
+    has_all_dots = True
     for metric, title in zip(metrics, titles, strict=True):
         values = values_of(runs, metric)
         dots = values.groupby("label").head(MAX_DOTS)
+        has_all_dots = has_all_dots and len(dots) == len(values)
         means = _means(source, metric, labels, is_never_negative=values["value"].min() >= 0)
         means_and_dots = pd.concat([means, dots])
         parts.append(means_and_dots.assign(title=title if titles.count(title) == 1 else metric))
@@ -94,7 +96,7 @@ def intervals(source: Source, metrics: Sequence[str], colours: Colours) -> alt.T
     ]
     panel = alt.layer(*layers, data=table).properties(width=165, height=ROW * len(labels))
     kind, noun = ("range", "draws") if has_draws else ("interval", "runs")
-    single = f"single {noun}" if len(dots) == len(values) else f"the first {MAX_DOTS} {noun}"
+    single = f"single {noun}" if has_all_dots else f"the first {MAX_DOTS} {noun}"
     notes = [f"mean with 95 % {kind}", f"small dots: {single}"]
     if len(labels) < len(all_labels):
         notes.append(f"{len(labels)} of {len(all_labels)} points, from the lowest to the highest")

@@ -184,7 +184,13 @@ def _with_rows(
     def widened(axis: Axis, column: str, role: str) -> Axis:
         values = np.concatenate([frame[column].to_numpy(float) for frame in (rows, runs)])
         wider = number_axis(axis.name, values, is_log=role in subject.log)
-        return replace(wider, most=axis.most, has_zero=axis.has_zero, detail_of=axis.detail_of)
+        return replace(
+            wider,
+            most=axis.most,
+            has_zero=axis.has_zero,
+            detail_of=axis.detail_of,
+            is_titled=axis.is_titled,
+        )
 
     across = next((column for column in ("x", "place") if column in runs), None)
     return replace(

@@ -44,6 +44,8 @@ CROWDED = 0.02
 """An axis is logarithmic if most means would lie within this share of a linear one."""
 WIDEST = 3.0
 """Intervals are hidden if one exceeds this multiple of the range of all runs, as with two runs."""
+ALIKE = 1.25
+"""Intervals are alike if the widest is at most this multiple of the narrowest."""
 FEWEST_FOR_A_LINE = 5
 """In a smaller heat map, chance alone often gives one border."""
 MISSING = "×: values are missing"
@@ -95,7 +97,7 @@ def display_of(subject: Subject) -> Display:
     if len(widths) and not (has_groups or is_asked):
         # Bands as wide as this would hide the curves.
         if len(layout.factors) > 1 and np.median(widths) > _span(value) / 2:
-            on_intervals = f"means, whose 95 % intervals are about ± {plain(np.median(widths) / 2)}"
+            on_intervals = f"means, whose 95 % intervals are about {_margins(widths / 2)}"
         elif subject.controls is None and widths.max() > WIDEST * _span(runs["value"].to_numpy()):
             on_intervals = "means, of too few runs for useful intervals"
     dots = {}
@@ -114,6 +116,17 @@ def display_of(subject: Subject) -> Display:
     if any(numbers["missing"].any() for numbers in of_runs) or np.isnan(value).any():
         on_runs += f"; {MISSING}"
     return Display(means, axis, shows_intervals, on_intervals, dots, has_groups, on_runs)
+
+
+def _margins(half_widths: Values) -> str:
+    """Return the size of intervals in words. One number stands for all only if they are alike.
+
+    >>> _margins(np.array([9.5, 10, 11])), _margins(np.array([0.3, 19, 24]))
+    ('± 10', '± 0.3 to ± 24')
+    """
+    if half_widths.max() <= ALIKE * half_widths.min():
+        return f"± {plain(np.median(half_widths))}"
+    return f"± {plain(half_widths.min())} to ± {plain(half_widths.max())}"
 
 
 def _span(values: Values) -> float:

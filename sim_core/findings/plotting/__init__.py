@@ -11,7 +11,7 @@ caption.
 2. `scales` gives each axis its scale, ticks and title, and each value of a factor its place.
 3. `looks` gives each curve a colour, dashes and a marker, which also differ in grey. `marks` draws the
    rows of a panel, and `maps` those of a heat map.
-4. `keys` puts the legend where it hides no mark.
+4. `named_steps` and `keys` put the titles of steps and the legend where they hide no mark.
 
 `files` turns any Matplotlib figure into SVG, PNG and PDF, and `read_marks` reads the numbers that a
 user's function has drawn.

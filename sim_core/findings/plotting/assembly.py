@@ -24,6 +24,7 @@ from quorumlab.sim_core.findings.plotting.lettering import characters_in, letter
 from quorumlab.sim_core.findings.plotting.looks import Looks
 from quorumlab.sim_core.findings.plotting.maps import draw_map, shades_of
 from quorumlab.sim_core.findings.plotting.marks import Panel, trend_lines
+from quorumlab.sim_core.findings.plotting.named_steps import mark_named_steps, move_off_marks
 from quorumlab.sim_core.findings.plotting.panels import MAPS, MARGIN, Slot
 from quorumlab.sim_core.findings.plotting.read_marks import note_description
 from quorumlab.sim_core.findings.plotting.style import paper_style
@@ -118,6 +119,7 @@ def _fill(
     is_shared = all(_is_same_key(table_looks, keyed[0][0]) for table_looks, _ in keyed)
     if keyed and is_shared:
         keyed = [(keyed[0][0], [panel_axes for _, axes in keyed for panel_axes in axes])]
+    move_off_marks(figure, all_axes)
     heights = [
         add_legend(figure, axes, table_looks, inches=size[0], is_shared=is_shared and is_own)
         for table_looks, axes in keyed
@@ -158,7 +160,7 @@ def _draw_table(
             panel.draw(rows, None if runs is None else panels.rows_in(slot, table, runs))
             if table.kind == "scatter":
                 trend_lines(panel, rows)
-        _mark_named_steps(axes, table, size[1])
+        mark_named_steps(axes, table, size[1])
         panels.label(axes, slot, table, slots, size)
         _keep_fonts(axes)
         new = [artist for artist in axes.get_children() if artist not in before]
@@ -196,24 +198,6 @@ def _panel(axes: Axes, looks: Looks, inches: float) -> Panel:
         return Panel(axes, table, looks, scales.place_names(axes, "x", factor, inches), True)
     places = scales.place_numbers(axes, "x", factor, table.x_axis, inches)
     return Panel(axes, table, looks, places, has_names=False)
-
-
-def _mark_named_steps(axes: Axes, table: FigureTable, inches: float) -> None:
-    """Draw a vertical line at each step that has a title, with the title along its upper end."""
-    for place, title in table.named_steps:
-        axes.axvline(place, color="0.45", linewidth=0.6, linestyle=":")
-        axes.annotate(
-            lettered(title, characters_in(inches)),
-            (place, 1),
-            xycoords=("data", "axes fraction"),
-            xytext=(-1, 0),
-            textcoords="offset points",
-            rotation=90,
-            ha="right",
-            va="top",
-            color="0.3",
-            fontsize="small",
-        )
 
 
 def _set_limits(axes: Axes, table: FigureTable) -> None:

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from matplotlib.figure import Figure
+from matplotlib.gridspec import GridSpec, SubplotParams
 from matplotlib.layout_engine import ConstrainedLayoutEngine
 
 from quorumlab.sim_core.text.escaping import printable
@@ -23,13 +24,16 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
     """Return a figure's files by their suffix. Call this in the figure's `paper_style`.
 
     `title` goes into the metadata. A figure without a constrained layout is cropped to its content,
-    because its axis titles could otherwise fall outside a small page.
+    because its axis titles could otherwise fall outside a small page. Its panels get room for their
+    labels, unless their spacing has been set.
     """
     has_layout = isinstance(figure.get_layout_engine(), ConstrainedLayoutEngine)
     options: dict[str, Any] = {} if has_layout else {"bbox_inches": "tight", "pad_inches": 0.03}
     if has_layout:  # once for all formats, which is faster, and gives all the same picture
         figure.draw_without_rendering()
         figure.set_layout_engine("none")
+    elif _has_unspaced_panels(figure):
+        figure.tight_layout(pad=0.5)
     contents = {}
     for suffix in suffixes:
         file = io.BytesIO()
@@ -39,6 +43,20 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
         # Like our other SVG files, it begins with its element, so that a page can include it.
         contents[suffix] = content[content.index(b"<svg") :] if suffix == ".svg" else content
     return contents
+
+
+def _has_unspaced_panels(figure: Figure) -> bool:
+    """Return whether a figure is one grid of panels, all still where `plt.subplots` has put them."""
+    places = [axes.get_subplotspec() for axes in figure.axes]
+    grids = {place and place.get_gridspec() for place in places}
+    grid = grids.pop() if len(grids) == 1 else None
+    return (
+        len(places) > 1
+        and figure.get_layout_engine() is None
+        and isinstance(grid, GridSpec)
+        and not grid.locally_modified_subplot_params()
+        and vars(figure.subplotpars) == vars(SubplotParams())
+    )
 
 
 @contextmanager

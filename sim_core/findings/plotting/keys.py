@@ -58,7 +58,7 @@ def add_legend(
             legend = axes.legend(handles, labels, **_titled(title, room))
             legend.set_in_layout(False)
             figure.draw_without_rendering()
-            if _is_free(axes, legend.get_window_extent().padded(2)):
+            if is_free(axes, legend.get_window_extent().padded(2)):
                 return 0
             legend.remove()
     is_of_figure = is_shared and len(panels) > 1
@@ -72,7 +72,12 @@ def add_legend(
     if is_of_figure:
         legend = figure.legend(handles, labels, loc="outside upper center", **options)
     else:
-        above = 1.15 if panels[0].get_title() else 1.0
+        top = max((text.get_window_extent().y1 for text in panels[0].texts), default=0)
+        above = (
+            1.15
+            if panels[0].get_title()
+            else max(1.0, (top - panels[0].bbox.y0) / panels[0].bbox.height)
+        )
         place = {"loc": "lower center", "bbox_to_anchor": (0.5, above), "borderaxespad": 0.2}
         legend = panels[0].legend(handles, labels, **place, **options)
     return float(legend.get_window_extent().height / figure.dpi)
@@ -105,7 +110,7 @@ def _handle(look: Look, looks: Looks) -> Artist:
     return Line2D([], [], color=look.color, linestyle=dashes, marker=marker)
 
 
-def _is_free(axes: Axes, box: Bbox) -> bool:
+def is_free(axes: Axes, box: Bbox) -> bool:
     """Return whether a box, in pixels, lies inside a panel and touches none of its marks."""
     inner = axes.get_window_extent()
     if box.width > inner.width or box.height > inner.height:

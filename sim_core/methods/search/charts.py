@@ -12,6 +12,7 @@ from quorumlab.sim_core.findings.colours import BLUE, GREEN, ORANGE
 from quorumlab.sim_core.findings.figures.axes import metric_label
 from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.methods.search.trials import best_so_far
+from quorumlab.sim_core.text.messages import counted
 
 KINDS = {
     "trial": (GREY, "circle"),
@@ -59,6 +60,6 @@ def optimisation(found: Optimisation) -> alt.TopLevelMixin:
     bars = base.mark_rule().encode(alt.Y("low:Q"), alt.Y2("high"), x="trial:Q")
     line = alt.Chart(table.dropna(subset="course")).mark_line(interpolate="step-after")
     course = line.encode(alt.X("trial:Q"), alt.Y("course:Q"), alt.ColorValue(BLUE))
-    subtitle = f"{label.title}, to {found.aim.verb}: {len(found.trials)} trials"
+    subtitle = f"{label.title}, to {found.aim.verb}: {counted(len(found.trials), 'trial')}"
     heading = alt.Title("Optimisation", subtitle=[subtitle])
     return alt.layer(course, bars, dots).properties(width=400, height=200, title=heading)

@@ -23,6 +23,7 @@ from quorumlab.sim_core.methods.search.trials import (
     best_trial,
 )
 from quorumlab.sim_core.metrics.names import under_own_names
+from quorumlab.sim_core.text.messages import counted
 
 MIN_FRESH = 5
 """Minimum number of fresh replicates. Fewer cannot show a difference."""
@@ -186,7 +187,7 @@ def _violations(aim: Aim, means: Mapping[str, Interval]) -> str:
 
 
 def _describe_no_best(found: Optimisation, name: Callable[[Trial], str]) -> str:
-    n = f"{len(found.trials)} trials"
+    n = counted(len(found.trials), "trial")
     with_result = [t for t in found.trials if t.value is not None]
     if not with_result:
         reason = next((t.reason for t in found.trials if t.reason), "")
@@ -202,7 +203,7 @@ def _describe_no_best(found: Optimisation, name: Callable[[Trial], str]) -> str:
 
 def _describe_best(found: Optimisation, trial: Trial, name: str) -> str:
     metric = found.aim.metric
-    n = f"{len(found.trials)} trials"
+    n = counted(len(found.trials), "trial")
     if found.start is not None and trial.label == found.start.label:
         return f"Nothing better than the start was found in {n}: {_describe_value(found, trial, metric)}."
     headline = f"{name} is the best of {n}"

@@ -22,7 +22,7 @@ from quorumlab.sim_core.methods.search.report import Optimisation, verdict
 from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.text.messages import joined
+from quorumlab.sim_core.text.messages import counted, joined
 
 MAX_ROWS = 10
 MAX_FAILED = 5
@@ -50,7 +50,7 @@ def search_answer(found: Optimisation, so_far: History) -> Answer:
 def progress_line(aim: Aim, trials: Sequence[Trial], wanted: int) -> str:
     """Return how many trials have ended, and the best of them."""
     best = best_trial(trials, aim)
-    text = f"{len(trials)} of {max(wanted, len(trials))} trials"
+    text = f"{len(trials)} of {counted(max(wanted, len(trials)), 'trial')}"
     if best is None:
         text += ", none meets the constraints" if aim.constraints else ", none with a result"
     else:

@@ -167,14 +167,19 @@ def test_an_older_project_keeps_its_default_and_is_told_of_its_model():
     )
 
 
+def test_point_that_is_gone_is_named_like_a_new_one():
+    sweep("1,2,3", "experiment.name=old")
+    sweep("1,2,4", "experiment.name=new")
+    said = call("compare", "new", "--against", "old", columns=200).out
+    assert "new points: staff 4; points that are gone: staff 3" in said
+
+
 def test_the_first_study_of_a_project_is_the_last_sweep():
-    sweep("1,2", "experiment.name=e")
+    sweep("1,2", "experiment.name=e", "outcomes.load=max(wait, 1)/staff")
     call("init", "--model", "model.py:simulate")
     said = attempt("+study=example", "experiment.replicates=3").out
     assert "6 of 6 runs finished (6 reused)" in said
     assert "default_model" not in said
-    study = yaml.safe_load(Path("conf/study/example.yaml").read_text())
-    assert study["points"] == {"grid": ["parameters.staff=1,2"]}
 
 
 def test_an_edit_does_not_turn_the_table_and_a_metric_keeps_its_direction():

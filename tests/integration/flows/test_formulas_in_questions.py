@@ -1,6 +1,7 @@
 """A formula means the same in `load`, in `compare` and as a named outcome."""
 
 import re
+from pathlib import Path
 
 import pytest
 
@@ -62,3 +63,16 @@ def test_compare_computes_a_formula():
 def test_unknown_name_is_refused(name, message):
     with pytest.raises(UserError, match=message):
         quorumlab.load("town", metrics=[name])
+
+
+def test_result_goes_before_a_setting_of_its_name():
+    Path("ward.py").write_text(TOWN.replace("size=10", "size=10, length=1000, cost=7"))
+    ward = "--model", "ward.py:Town", "parameters.length=1000", "parameters.cost=7"
+    outcomes = "outcomes.each=cost/ill", "outcomes.dear=(cost>39) * 3"
+    size = "simulation.steps=3", "experiment.replicates=1"
+    ran(*ward, *size, "comparison.cost.ill=10", *outcomes, name="ward")
+    # A run has 3 steps and ends with 4 ill, which cost 40.
+    expected = {"ill/length": 4 / 3, "cost/ill": 10, "each*2": 20, "cost/ill>9": 1}
+    for formula, value in expected.items():
+        (run,) = quorumlab.load("ward", metrics=[formula]).runs.to_dict("records")
+        assert (run[formula], run["each"], run["dear"]) == (value, 10, 3)

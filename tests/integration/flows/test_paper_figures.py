@@ -9,6 +9,7 @@ import re
 import sys
 from contextlib import chdir
 from pathlib import Path
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import matplotlib as mpl
@@ -23,6 +24,8 @@ import quorumlab
 from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.findings.plotting.files import contents_of
+from quorumlab.sim_core.findings.plotting.named_steps import mark_named_steps, move_off_marks
 from quorumlab.sim_core.findings.plotting.read_marks import own_marks, tables_in
 from tests.support.commands.inline import call
 from tests.support.commands.projects import shared_project, write
@@ -186,6 +189,42 @@ def test_figure_is_drawn_on_given_axes():
     assert not left.has_data()
     with pytest.raises(UserError, match="has 2 panels, but got 1 axes"):
         results.figure(x="rate", y="wait", facet="doctors", ax=left)
+
+
+def test_labels_of_own_panels_do_not_lie_on_their_neighbour():
+    figure = Figure(figsize=(3.4, 2.5))
+    left, right = figure.subplots(1, 2)
+    right.set(ylabel="Yield", ylim=(0, 1000))
+    contents_of(figure, "two", [".png"])
+    assert right.get_tightbbox().x0 > left.bbox.x1
+
+
+def test_own_spacing_of_panels_is_kept():
+    figure = Figure()
+    left, right = figure.subplots(1, 2, gridspec_kw={"wspace": 0})
+    contents_of(figure, "two", [".png"])
+    assert right.bbox.x0 == pytest.approx(left.bbox.x1)
+
+
+def test_title_of_a_step_leaves_a_curve_at_the_top():
+    figure = Figure()
+    axes = figure.subplots()
+    axes.plot([0, 10], [9.5, 9.5])
+    axes.set_ylim(0, 10)
+    mark_named_steps(axes, SimpleNamespace(named_steps=[(5, "Lockdown")]), 2)
+    move_off_marks(figure, [axes])
+    (title,) = axes.texts
+    box = title.get_window_extent().transformed(axes.transData.inverted())
+    assert (4 < box.x0 < box.x1 < 5, 0 < box.y0 < box.y1 < 9) == (True, True)
+
+
+def test_title_of_a_step_stands_above_a_full_panel():
+    figure = Figure()
+    axes = figure.subplots()
+    axes.fill_between([0, 10], 0, 10)
+    mark_named_steps(axes, SimpleNamespace(named_steps=[(5, "Lockdown")]), 2)
+    move_off_marks(figure, [axes])
+    assert axes.texts[0].get_window_extent().y0 > axes.bbox.y1
 
 
 def test_plot_takes_the_same_fields():

@@ -131,3 +131,11 @@ def test_a_curve_that_ends_as_before_is_named():
         return [record("a", 0, {"wait": 3}, courses={"wait": course_of(np.array(curve))})]
 
     assert "the curve of wait has changed" in told(runs(1.0, 3), runs(9.0, 3))[1].texts[0]
+
+
+def test_points_with_a_small_change_are_told_beside_the_inconclusive_ones():
+    waits = np.array([[100], [200]]) + 10 * SEEDS
+    noise = np.array([3.0, -2, 1, -3, 2])
+    _, answer = told(sweep(wait=waits), sweep(wait=waits + np.array([[9], [0.001]]) * noise))
+    assert "at size" in answer.texts[0]
+    assert answer.texts[0].endswith("At 1 more, the change is too small to matter")

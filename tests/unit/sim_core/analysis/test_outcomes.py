@@ -146,6 +146,16 @@ def test_legend_and_methods_name_the_tests_that_a_p_value_is_adjusted_for():
     assert report.to_json()["family"] == 4
 
 
+def test_minor_outcome_needs_more_replicates_than_the_outcome_that_it_repeats():
+    noise = np.random.default_rng(1).normal(size=(2, 4))
+
+    def model(k, x):
+        return dict.fromkeys(("y", "copy"), 5 + noise[x, k])
+
+    main, minor = report_of(runs_of(model, grid(x=[0, 1]), 4), with_verdicts=True).comparisons
+    assert main.replicates_needed < minor.replicates_needed  # one test against two
+
+
 def test_metric_with_weaker_differences_is_named_among_those_that_differ():
     noise = np.random.default_rng(1).normal(size=(9, 20, 3))
 

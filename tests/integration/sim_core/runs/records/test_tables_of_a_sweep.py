@@ -213,6 +213,13 @@ def test_tables_that_exceed_the_disk_are_refused_before_any_run(monkeypatch):
     ran(*settings, re.search(r"collect\.every=-?\d+", done.err)[0], name="large")
 
 
+def test_tables_that_exceed_the_disk_unless_runs_end_early_get_a_note(monkeypatch):
+    usage = shutil.disk_usage(".")._replace(free=20_000)
+    monkeypatch.setattr("quorumlab.tasks.disk_space.shutil.disk_usage", lambda _: usage)
+    done = attempt(*MODEL, "parameters.people=200", "simulation.steps=50", "--dry-run")
+    assert "unless runs end early, but only 20.0 kB are free" in " ".join(done.out.split())
+
+
 def test_table_beyond_the_limit_of_a_run_is_refused_before_any_run():
     settings = ("parameters.people=2000", "simulation.steps=20000", "collect.every=1")
     done = attempt(*MODEL, *settings, "--dry-run")

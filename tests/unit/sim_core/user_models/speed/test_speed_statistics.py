@@ -93,3 +93,10 @@ def test_earliest_difference_comes_first_also_if_the_ends_agree():
     assert str(shorter) == "a in step 3 is undefined, and was 1"
     (close,), _ = mismatches(run(a=[0.1 + 0.2]), run(a=[0.3]))
     assert (str(close), close.is_rounding) == ("a is 0.30000000000000004, and was 0.3", True)
+
+
+@pytest.mark.parametrize("times", [([1, 2, 3], [-1, -0.2, 0.3]), ([-1, -0.2, 0.3], [1, 2, 3])])
+def test_difference_of_noisy_times_gets_no_ratio(times):
+    assert "undecided: it takes a time that is lost in noise" in str(
+        change_of(*times, is_paired=False)
+    )
