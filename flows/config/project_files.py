@@ -66,8 +66,18 @@ class ProjectSearchPath(SearchPathPlugin):
     def manipulate_search_path(self, search_path: ConfigSearchPath) -> None:
         """Add the user's folders to Hydra's search path."""
         if _read.get(None) is not None:
-            for folder in own_folders():
+            has_added = any(map(_is_added_study, CONF.glob("study/*.yaml")))
+            for folder in [*own_folders(), CONF] if has_added else own_folders():
                 search_path.prepend("project", f"project://{folder}", anchor="main")
+
+
+def _is_added_study(file: Path) -> bool:
+    """Return whether a file in the package's `conf/` is a user's study. Built-in ones have a header.
+
+    After `make run`, users are in the clone, so `conf/study/NAME.yaml` is a path in the package.
+    """
+    is_study = file.parent == CONF / "study" and file.is_file()
+    return is_study and not HEADER.search(decoded(file.read_bytes()))
 
 
 class ProjectSource(FileConfigSource):
@@ -84,6 +94,8 @@ class ProjectSource(FileConfigSource):
         folder = Path(self.path)
         if name.startswith(f"{OPTION_PREFIX}study/"):
             return self.is_config(name.removeprefix(OPTION_PREFIX))
+        if folder == CONF:
+            return _is_added_study(folder / f"{name}.yaml")
         if not super().is_config(config_path):
             return name == BASE
         if name != "config" or is_config_path(folder):

@@ -48,6 +48,9 @@ class Plant(mesa.Model):
         self.datacollector.collect(self)
         self.year += 1
 
+class Unending(Plant):
+    pass
+
 class Late(Plant):
     pass
 
@@ -112,7 +115,7 @@ def test_stop_when_says_whether_there_is_an_end(stop_when, n):
 
 
 @pytest.mark.parametrize(
-    ("model", "n"), [("m.py:Year", 1), ("plant.py:Plant", 1), ("m.py:Tank", 0)]
+    ("model", "n"), [("m.py:Year", 1), ("plant.py:Unending", 1), ("m.py:Tank", 0)]
 )
 def test_default_length_gets_a_warning_if_the_model_has_a_flag_to_end_it(model, n):
     hours = ["parameters.hours=1"] if model.endswith("Tank") else []

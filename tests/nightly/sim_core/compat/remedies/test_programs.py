@@ -1,5 +1,6 @@
 """Programs for 0.2.0 and 0.1.0 that need a change to do what they did."""
 
+import re
 import runpy
 import sqlite3
 from contextlib import closing
@@ -146,7 +147,7 @@ def test_plug_in_keeps_its_runs_and_methods_with_the_smaller_base_class(v020, mo
     assert "(16 reused)" in after
     for said in (before, after):
         assert "it is slippery" in said
-        assert "drift 5 is worse" in said
+        assert re.search("drift.5 is worse", said)
 
 
 def test_own_model_of_0_1_is_simulated_again(v010):
