@@ -116,6 +116,6 @@ def test_make_target_works(shell: Shell, target: str) -> None:
     if target == "planted-faults":
         shell.require("hash bwrap")
     collect = COLLECT if target.startswith(("test", "soak")) else ""
-    # This target installs system packages before it collects. Its own nightly job runs it for real.
-    options = "--dry-run" if target == "test-containers" else ""
+    # These targets install system packages before they collect. CI and a nightly job run them for real.
+    options = "--dry-run" if target in ("test-containers", "test-windows") else ""
     shell.run(f"{collect}\nmake {options} {target} SCHEDULES=2 FAULTS=1 MODELS=2 SEQUENCES=2")

@@ -85,7 +85,7 @@ def test_all_commands_of_a_page_work(
     page: Path, program: Program, request: pytest.FixtureRequest
 ) -> None:
     words = {word for argv in commands_of(page) for word in argv}
-    words.update(re.findall(r"(?m)^model: (\S+)", text_of(page)))
+    words.update(re.findall(r"(?m)^model: (\S+)", page.read_text()))
     if "nsl_kdd" in words:
         data = request.getfixturevalue("data_folder")
         program.environment["QUORUMLAB_DATA"] = str(data)
