@@ -51,7 +51,8 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 threadpool_limits(1, "blas")
 install_caches()
 # `profile=edge` lowers the priority of its process for good, which would starve all later tests.
-os.setpriority = lambda *_: None
+if hasattr(os, "nice"):
+    os.nice = lambda _, nice=os.nice: nice(0)
 
 # Subprocesses inject the faults listed in QUORUMLAB_FAULT.
 SITE = str(Path(__file__).parent / "support/faults/startup")

@@ -144,8 +144,8 @@ def show_report(
         name = row["name"]
         ratio = row.get("ratio", {"median": None})["median"]
         figures = (_format_number(row["median"]), _format_number(row["p95"]), row["unit"])
-        change = change_by_case[name].ratio - 1 if name in change_by_case else math.nan
-        change_text = "" if math.isnan(change) else f"{change:+.0%}"
+        growth = change_by_case[name].ratio - 1 if name in change_by_case else math.nan
+        change_text = "" if math.isnan(growth) else f"{growth:+.0%}"
         if name in slower:
             change_text += " regression"
         direction = trend([*medians[name], row["median"]])

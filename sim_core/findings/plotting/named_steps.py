@@ -26,30 +26,15 @@ PLACES: list[tuple[End, Side]] = [
     ("bottom", "left"),
     ("bottom", "right"),
 ]
-
-
-class StepTitle(Annotation):
-    """The title of a named step."""
-
-    def place(self, end: End, side: Side) -> None:
-        """Move the title to one end and one side of its line."""
-        self.xy = (self.xy[0], 1 if end == "top" else 0)
-        self.set_position((-1 if side == "left" else 2, 0 if end == "top" else 3))
-        self.set_horizontalalignment("right" if side == "left" else "left")
-        self.set_verticalalignment(end)
-        self.set_rotation(90)
-
-    def place_above(self) -> None:
-        """Move the title above the panel, centred on its line."""
-        self.xy = (self.xy[0], 1)
-        self.set(position=(0, 2), rotation=0, ha="center", va="bottom")
+LABEL = "_named step"
+"""Tells these titles from other annotations. Matplotlib ignores a label with an underscore."""
 
 
 def mark_named_steps(axes: Axes, table: FigureTable, inches: float) -> None:
     """Draw the line and the title of each named step in a panel that is `inches` high."""
     for place, words in table.named_steps:
         axes.axvline(place, color="0.45", linewidth=0.6, linestyle=":")
-        title = StepTitle(
+        title = axes.annotate(
             lettered(words, characters_in(inches)),
             (place, 1),
             xycoords=("data", "axes fraction"),
@@ -57,26 +42,37 @@ def mark_named_steps(axes: Axes, table: FigureTable, inches: float) -> None:
             textcoords="offset points",
             color="0.3",
             fontsize="small",
-            clip_on=False,
+            label=LABEL,
         )
-        title.place(*PLACES[0])
-        axes.add_artist(title)
+        _place(title, *PLACES[0])
 
 
 def move_off_marks(figure: Figure, panels: Sequence[Axes]) -> None:
     """Move each title to a free place, if it has one. The panels must have their final limits."""
-    titles = [(axes, text) for axes in panels for text in axes.texts if isinstance(text, StepTitle)]
+    titles = [(axes, text) for axes in panels for text in axes.texts if text.get_label() == LABEL]
     if titles:
         figure.draw_without_rendering()
     for axes, title in titles:
         others = [text.get_window_extent() for text in axes.texts if text is not title]
         for place in PLACES:
-            title.place(*place)
+            _place(title, *place)
             box = title.get_window_extent()
             is_inside = all(map(axes.bbox.containsx, box.intervalx))
             if is_inside and is_free(axes, box) and not box.count_overlaps(others):
                 break
         else:
-            title.place_above()
+            _place_above(title)
             if axes.get_title() or title.get_window_extent().count_overlaps(others):
-                title.place(*PLACES[0])
+                _place(title, *PLACES[0])
+
+
+def _place(title: Annotation, end: End, side: Side) -> None:
+    """Move a title to one end and one side of its line."""
+    title.xy = (title.xy[0], 1 if end == "top" else 0)
+    offset = (-1 if side == "left" else 2, 0 if end == "top" else 3)
+    title.set(position=offset, rotation=90, ha="right" if side == "left" else "left", va=end)
+
+
+def _place_above(title: Annotation) -> None:
+    title.xy = (title.xy[0], 1)
+    title.set(position=(0, 2), rotation=0, ha="center", va="bottom")
