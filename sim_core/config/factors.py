@@ -62,7 +62,7 @@ class Range(Frozen):
         if self.log and self.low <= 0:
             raise ValueError(f"a logarithmic range needs low above 0, got low={self.low:g}")
         if self.integer and not (self.low.is_integer() and self.high.is_integer()):
-            raise ValueError(f"low={self.low:g} and high={self.high:g} are not whole numbers")
+            raise ValueError(f"low={self.low:g} and high={self.high:g} must both be whole numbers")
         return self
 
     def rounded(self, value: float) -> float:

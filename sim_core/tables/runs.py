@@ -112,7 +112,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     has_chance = _replicates_differ(reduced.rows, roles.points, results)
     runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
     has_draws = {"ledger_head", "draw"} <= {*cells.names} and roles.points == ["label"]
-    if has_draws:
+    if has_draws and cells.frame["draw"].any():
         runs = _with_draws(runs, cells)
     if not request.metrics:
         runs = _with_outcomes(runs, cells, roles, reading)
@@ -184,8 +184,19 @@ def _with_outcomes(
 
 
 def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:
-    """Return the runs of quorumlab's own table with the uncertain inputs that they have drawn."""
+    """Return the runs of quorumlab's own table with the uncertain inputs that they have drawn.
+
+    Raises:
+        UserError: a run lacks the number of its replicate or of its draw.
+    """
     names = cells.names
+    for name in ("replicate", "draw"):
+        if name not in names or not cells.frame[name].map(is_number).all():
+            raise UserError(
+                f"a table with draws needs a number in the column {name!r} of every row. Compare "
+                "runs without draws separately, or remove the column 'draw' to treat all runs as "
+                "replicates"
+            )
     shape = Structure(cells.frame, cells.decimal)
     settings = names[names.index("label") + 1 : names.index("replicate")]
     drawn = [name for name in settings if shape.varies(name, ["label"])] or ["draw"]

@@ -90,12 +90,6 @@ class Standing(NamedTuple):
     margin_behind: float | None = None
     """With uncertain inputs: the margins of error of `mean` and `behind`."""
 
-    @property
-    def status(self) -> str:
-        """The status of the point by itself. `Ranking.statuses` also names a sole winner."""
-        text = "could be best" if self.can_be_best else "ruled out"
-        return f"{text}; {self.n_missing} missing" if self.n_missing else text
-
 
 @dataclass(frozen=True)
 class Ranking:

@@ -1,0 +1,69 @@
+"""Trend lines, the cells of an image and the shapes of markers lie where they should."""
+
+import math
+import re
+
+import numpy as np
+import pytest
+from matplotlib.figure import Figure as Picture
+
+from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.findings.charts.theme import SHAPES, shapes
+from quorumlab.sim_core.findings.figures.source import Source
+from quorumlab.sim_core.findings.figures.tabulate import tables_of
+from quorumlab.sim_core.findings.plotting.assembly import figure_of, for_notebooks
+from quorumlab.sim_core.findings.plotting.read_marks import own_marks
+from tests.support.statistics.sweeps import runs_of
+
+
+def test_trend_of_a_sample_joins_the_means_of_its_bins(tmp_path):
+    rng = np.random.default_rng(0)
+    points = [{"a": int(a), "b": rng.random()} for a in rng.permutation(25)]
+    runs = runs_of(lambda _, a, b: {"y": a * a, "z": -a}, points, 1)
+    tables = tables_of(Figure(x="a", y=["y", "z"]), Source(runs))
+    (axes,) = figure_of(tables, tmp_path).axes
+    first, second = (line for line in axes.lines if line.get_label() == "_trend")
+    bins = [range(start, start + 5) for start in range(0, 25, 5)]
+    squares = [[own[2], sum(a * a for a in own) / 5] for own in bins]
+    assert first.get_xydata() == pytest.approx(np.array(squares))
+    assert second.get_xydata() == pytest.approx(np.array([[own[2], -own[2]] for own in bins]))
+    assert first.get_linestyle() != second.get_linestyle()
+
+
+@pytest.mark.parametrize(
+    ("options", "columns", "rows"),
+    [
+        ({}, [0, 1, 2], [0, 1]),
+        ({"origin": "lower"}, [0, 1, 2], [0, 1]),
+        ({"extent": (0, 6, 10, 30)}, [1, 3, 5], [25, 15]),
+        ({"extent": (0, 6, 10, 30), "origin": "lower"}, [1, 3, 5], [15, 25]),
+    ],
+)
+def test_cells_of_an_image_are_read_at_their_centres(options, columns, rows):
+    picture = Picture()
+    values = [[1, 2, 3], [4, 5, 6]]
+    picture.add_subplot().imshow(values, **options)
+    expected = [[x, y, values[i][j]] for i, y in enumerate(rows) for j, x in enumerate(columns)]
+    assert own_marks(picture)[["x", "y", "value"]].to_numpy() == pytest.approx(np.array(expected))
+
+
+def test_photograph_has_no_marks():
+    picture = Picture()
+    picture.add_subplot().imshow(np.zeros((2, 2, 3)))
+    assert own_marks(picture).empty
+
+
+def test_notebook_gets_a_png_of_the_figure_size():
+    png = for_notebooks(Picture(figsize=(2, 1), dpi=30))._repr_png_()
+    assert png.startswith(b"\x89PNG")
+    assert (int.from_bytes(png[16:20]), int.from_bytes(png[20:24])) == (60, 30)
+
+
+def test_markers_beyond_the_usual_shapes_are_stars_with_one_more_point_each():
+    *usual, three, four = shapes(len(SHAPES) + 2)
+    assert usual == list(SHAPES)
+    for path, n_points in ((three, 3), (four, 4)):
+        corners = [(float(x), float(y)) for x, y in re.findall(r"([-\d.]+),([-\d.]+)", path)]
+        assert corners[0] == (0, -1.2)
+        radii = [math.hypot(*corner) for corner in corners]
+        assert radii == pytest.approx([1.2, 0.4] * n_points, abs=0.01)
