@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal
 
@@ -27,10 +28,11 @@ NOT_FOR_MODELS = {
 
 
 def _parse_share(text: str) -> float:
-    share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
-    if not 0 <= share <= 5:
-        raise typer.BadParameter("expected a share such as 20% or 0.2")
-    return share
+    with suppress(ValueError):
+        share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
+        if 0 <= share <= 5:
+            return share
+    raise typer.BadParameter("expected a share such as 20% or 0.2")
 
 
 def _parse_sizes(text: str) -> list[int]:

@@ -153,9 +153,13 @@ def values_of(cells: Cells, name: str, key: str, default: Any, source: str) -> l
         if not is_number:
             return [cell or KEEP for cell in column]
         numbers = numbers_of(column, cells.decimal).tolist()
-    except (UserError, ValueError) as error:
-        reason = error.problem if isinstance(error, UserError) else error
-        raise ConfigurationError(f"{source}, column {shown(name)}: {reason}. Correct it") from error
+    except UserError as error:
+        raise ConfigurationError(f"{source}: {error.problem}. Correct it") from error
+    except ValueError as error:
+        raise ConfigurationError(
+            f'{source}: column {shown(name)} must contain lists in JSON, such as [1, 2] or ["a"] '
+            f"({error}). Correct it"
+        ) from error
     _expect_shares(cells, name, key, default, numbers, source)
     values: list[Any] = []
     for row, cell, number in zip(column.index, column, numbers, strict=True):
