@@ -130,11 +130,6 @@ class Occupancy:
             next_start[execution.place] = execution.began
         return clipped[::-1]
 
-    def utilisation(self) -> Utilisation | None:
-        """Return the utilisation until the last batch ended, or None if no batch was executed."""
-        executions = self.stays()
-        return summarised(executions) if executions else None
-
 
 def here() -> WorkerId:
     """Return the `WorkerId` of this process."""
