@@ -294,7 +294,7 @@ def _why_unfinished(outcome: Outcome) -> str:
             f"; first: run {first_with_error.run_id[:12]} ({first_with_error.label}): {first_line}"
         )
     summary = ", ".join(parts) or "validation refused"
-    return f"{summary} of {counts['planned']} runs{reason}. {advice}"
+    return f"{summary} of {counts['planned']} runs{reason.removesuffix('.')}. {advice}"
 
 
 def _fail_only_with_large_seeds(records: Sequence[RunRecord]) -> bool:

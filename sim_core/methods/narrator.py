@@ -7,6 +7,7 @@ from typing import ClassVar
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.text.messages import counted
 
 
 class Narrator:
@@ -21,7 +22,7 @@ class Narrator:
 
     def plan_notes(self, n_runs: int) -> list[Note]:
         """Return what a dry run says about the runs."""
-        return [Note("runs", f"{n_runs} of {self.config.simulation.steps} steps")]
+        return [Note("runs", f"{n_runs} of {counted(self.config.simulation.steps, 'step')}")]
 
     def opening_note(self) -> str:
         """Return what to tell the user before the first round, if anything."""

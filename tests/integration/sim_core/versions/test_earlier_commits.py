@@ -10,7 +10,7 @@ from tests.support.faults.refusals import refused
 
 
 def git(*arguments):
-    identity = ("-c", "user.name=Ann", "-c", "user.email=ann@example.org")
+    identity = ("-c", "user.name=test", "-c", "user.email=test@example.org")
     subprocess.run(["git", *identity, *arguments], check=True, capture_output=True)
 
 
