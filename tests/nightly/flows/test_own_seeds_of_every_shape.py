@@ -17,6 +17,7 @@ from tests.support.commands.projects import ran, write
 
 SEEDS = [42, 0, 2**32 - 1]
 GIVEN = f"experiment.seeds={SEEDS}", "experiment.replicates=3"
+STEPS = "simulation.steps=2"
 IMPORTS = "import random, sys\nimport numpy as np\n"
 GLOBALS = "random.random() + np.random.rand()"
 OWN = "random.Random({0}).random() + np.random.RandomState({0}).rand()"
@@ -57,7 +58,8 @@ def test_run_and_its_plain_script_equal_the_model_by_hand(shape):
     model, code = SHAPES[shape]
     notebook = {"cells": [CELL], "metadata": {}, "nbformat": 4}
     write({"m.py": IMPORTS + code, "m.ipynb": json.dumps(notebook)})
-    done = ran("--model", model, *GIVEN)
+    steps = [STEPS] if shape.startswith("mesa") else []
+    done = ran("--model", model, *GIVEN, *steps)
     assert done.values("y") == BY_HAND
     assert done.warnings == []
     Path("plain.py").write_text(call("replay", done.keys[2], "--script").out)
@@ -69,7 +71,7 @@ def test_two_generators_with_one_stream_get_a_warning_whose_advice_helps():
     write({"m.py": IMPORTS + MESA.format("", "", both)})
     assert "not independent: random, Mesa's" in ran("--model", "m.py:M", *GIVEN).said
     write({"m.py": IMPORTS + MESA.format("seed=None", "seed=seed", both)})
-    assert ran("--model", "m.py:M", *GIVEN).warnings == []
+    assert ran("--model", "m.py:M", *GIVEN, STEPS).warnings == []
 
 
 def test_archive_is_reproduced_and_a_search_is_refused():
