@@ -55,7 +55,14 @@ CASES = {
 }
 
 
-@pytest.mark.parametrize("case", CASES)
+# Mesa 3.5 copies what it collects of agents, so with it 0.4.0 was right about values changed in place.
+@pytest.mark.parametrize(
+    "case",
+    [
+        pytest.param(case, marks=pytest.mark.old_python_only if case == "in place" else ())
+        for case in CASES
+    ],
+)
 def test_new_name_gives_the_right_value_and_the_old_experiment_keeps_its_own(v040, case):
     model, read, wrong, right = CASES[case]
     write(FILES)
