@@ -9,8 +9,7 @@ A test is nightly if it is in tests/nightly, or has the mark `nightly`.
 
 The long tests take turns, so that a night stays within `NIGHT_SECONDS`. Most of them test a statistical
 claim with fixed seeds, and would lose their power with a smaller sample. So each one keeps its size, and
-runs once a week. The tests that generate their cases draw new ones every day, and are short enough to run
-every night.
+runs once a week. The tests that generate their cases draw new ones each time.
 """
 
 import hashlib
@@ -31,7 +30,7 @@ FILE_DURATIONS = FOLDER.parent / "durations.json"
 """Seconds by file, for all tests that are not nightly. Files of less than a second are left out."""
 UNKNOWN_SECONDS = 10
 NIGHT_SECONDS = 4 * 3_600
-LONG_SECONDS = 150
+LONG_SECONDS = 45
 NIGHTS = range(1, 8)
 SHARE_SECONDS = 45
 QUICK_SECONDS = 2

@@ -39,7 +39,7 @@ FAULTS = {
     "rows appended twice": (DELIVERY, "if str(path) not in run.appended:", "if True:"),
     "replay changed files": (DELIVERY, "(run.only_missing and found is not None)", "False"),
     "output truncated": (
-        f"{WORKER}/server.py",
+        f"{WORKER}/answering.py",
         "    end_program()\n",
         "    send(responses, last); os._exit(ANSWERED)\n",
     ),
@@ -50,7 +50,7 @@ FAULTS = {
     ),
     "script changed files": (
         "user_models/script/writer.py",
-        "work_in_a_copy({os.path.relpath(version.root, version.start)!r})",
+        "work_in_a_copy({relative_name(version.root, version.start)!r})",
         "''",
     ),
 }
