@@ -17,7 +17,7 @@ RELEASES = {
     for f in ROOT.glob("tests/support/surface/*.yaml")
 }
 """0.6.0 was also released as c30dd11d, whose names and stored formats are those of 89b2842d."""
-NEWEST = "953cc4a6"
+NEWEST = "c42d908e"
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
     'design.path="???"': "design.path=points.csv",

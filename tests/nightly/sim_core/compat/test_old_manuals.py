@@ -47,6 +47,7 @@ def test_readme_of_the_second_release(program, tmp_path):
         ("0f18191e", "docs/guides/python.md"),
         ("89b2842d", "docs/guides/python.md"),
         ("953cc4a6", "docs/guides/python.md"),
+        ("c42d908e", "docs/guides/python.md"),
     ],
 )
 def test_python_examples(program, tmp_path, commit, path):

@@ -41,6 +41,7 @@ RELEASES = (
     "0f18191e",
     "89b2842d",
     "953cc4a6",
+    "c42d908e",
 )
 ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
 ALL_WITH_SLOW_ONES_AT_NIGHT = [

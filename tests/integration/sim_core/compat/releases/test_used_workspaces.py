@@ -23,9 +23,21 @@ from tests.integration.sim_core.compat.releases.used_project import (
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES, KEY_FILE, ORIGIN
 from tests.support.commands.inline import call
 
-N_REPEATED = {"cb6c1a75": 28, "e0139dfc": 34, "0f18191e": 34, "89b2842d": 34, "953cc4a6": 34}
+N_REPEATED = {
+    "cb6c1a75": 28,
+    "e0139dfc": 34,
+    "0f18191e": 34,
+    "89b2842d": 34,
+    "953cc4a6": 34,
+    "c42d908e": 34,
+}
 """By release, the runs to repeat: 20 of the calibration, and all others of its archive."""
-AT_NIGHT = (("0f18191e", "postgresql"), ("89b2842d", "postgresql"), ("953cc4a6", "postgresql"))
+AT_NIGHT = (
+    ("0f18191e", "postgresql"),
+    ("89b2842d", "postgresql"),
+    ("953cc4a6", "postgresql"),
+    ("c42d908e", "postgresql"),
+)
 """These releases have the schema of 0.4.0, so the cases with SQLite cover most of what is new."""
 of_each_release = pytest.mark.parametrize("release", N_REPEATED)
 on_both = pytest.mark.parametrize("database", ["sqlite", "postgresql"])
