@@ -83,8 +83,8 @@ class SharedImport:
             return
         drawn = random.getstate()  # a fork seeds `random` anew, which would look like a draw
         gc.freeze()
-        stay_until_the_end()
         self._reply({"done": True, "isolation_seconds": seconds})
+        stay_until_the_end()  # only now, since the watcher must end a wait that gets no request
         self._move(*serve_forks(listener, self._streams[0].fileno()))
         random.setstate(drawn)
         self._streams[0].readline()  # the client's first request, which the next line answers

@@ -1,7 +1,9 @@
 """Workers that share the import of a model's libraries give what separate interpreters give."""
 
+import json
 import os
 import random
+import signal
 import tempfile
 
 import pytest
@@ -10,6 +12,8 @@ import quorumlab
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.system.machine.operating_system import can_fork
 from quorumlab.sim_core.user_models import frozen
+from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
+from quorumlab.sim_core.user_models.process import ModelProcess
 
 pytestmark = [
     pytest.mark.cold_models,
@@ -92,3 +96,17 @@ def test_forks_move_to_their_own_copies_and_record_the_same_use(tmp_path, monkey
 @pytest.mark.parametrize("library", list(LIBRARIES)[1:])
 def test_library_that_cannot_move_is_imported_by_each_worker(tmp_path, monkeypatch, library):
     assert sweep(tmp_path, monkeypatch, library)[1] > 1
+
+
+def test_server_ends_if_its_command_dies_before_the_first_fork(tmp_path):
+    (project := tmp_path / "copy").mkdir()
+    (project / "model.py").write_text("import numpy\ndef run(): return 1")
+    copy = {"top": str(project), "root": str(project), "modules": {}}
+    variables = {COPY: json.dumps(copy), SHARE_AT: str(tmp_path / "socket")}
+    process = ModelProcess(None, "model.py:run", project, variables, tmp_path, str)
+    try:
+        assert process.await_pause().keys() == {"done", "isolation_seconds"}
+        process._process.stdin.close()  # as the system does when the command is killed
+        assert process._process.wait(timeout=60) == -signal.SIGKILL
+    finally:
+        process.close()
