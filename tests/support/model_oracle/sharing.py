@@ -8,6 +8,7 @@ change it back at another, so that neither the last run nor the last state would
 from contextlib import contextmanager
 from unittest.mock import patch
 
+from quorumlab.sim_core.runs import shared_forks
 from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.schedule import Schedule
 
@@ -156,8 +157,11 @@ NOT_RESTORED = {
 
 
 @contextmanager
-def in_one_batch():
-    """Put all waiting runs into one batch. Yield the workers' reports."""
+def in_one_batch(group_seconds=300):
+    """Put all waiting runs into one batch. Yield the workers' reports.
+
+    The limits of time are lifted, so that the groups do not depend on the speed of the machine.
+    """
     reports = []
     take = Schedule.take
     add = ForkSharing.add
@@ -172,5 +176,9 @@ def in_one_batch():
         reports.append(report)
         return add(sharing, report)
 
-    with patch.object(Schedule, "take", take_all), patch.object(ForkSharing, "add", note):
+    with (
+        patch.object(Schedule, "take", take_all),
+        patch.object(ForkSharing, "add", note),
+        patch.multiple(shared_forks, GROUP_SECONDS=group_seconds, MAX_RUN_SECONDS=300),
+    ):
         yield reports

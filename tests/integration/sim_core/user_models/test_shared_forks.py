@@ -8,7 +8,6 @@ import numpy as np
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.runs import shared_forks
 from quorumlab.sim_core.runs.shared_forks import DIFFERS
 from quorumlab.sim_core.user_models.shared_fork import ENDS_TOO_OFTEN
 from tests.support.commands.inline import call
@@ -34,10 +33,10 @@ def combined(habits, folder):
     )
 
 
-def run(source, *overrides, seeds=range(1, 7)):
+def run(source, *overrides, seeds=range(1, 7), **limits):
     """Run a model with shared forks. Return its runs by seed, and the workers' reports."""
     Path("model.py").write_text(textwrap.dedent(source))
-    with in_one_batch() as reports:
+    with in_one_batch(**limits) as reports:
         results = quorumlab.run(
             *("model=external", "program=model.py:run", f"experiment.seeds={list(seeds)}"),
             *("workspace=../workspace", "check_seed=false", "isolation=shared", *QUICK, *overrides),
@@ -130,7 +129,7 @@ def test_forks_are_shared_only_on_request(project):
         ("1 / 0", "limits.attempts=1", "ZeroDivisionError"),
         ("os.kill(os.getpid(), 11)", "limits.attempts=1", "SIGSEGV"),
         ("os._exit(3)", "limits.attempts=1", "exit code 3"),
-        ("time.sleep(60)", "limits.max_seconds=1", "max_seconds"),
+        ("time.sleep(60)", "limits.max_seconds=2", "max_seconds"),
         ("held = b'x' * 400_000_000; time.sleep(60)", "limits.memory_mb=300", "memory_mb"),
     ],
 )
@@ -206,9 +205,9 @@ def test_buffered_log_is_written(project):
     assert sorted((project / "run.log").read_text().split()) == list("123456")
 
 
-def test_late_difference_warns_about_the_earlier_runs(project, monkeypatch):
-    monkeypatch.setattr(shared_forks, "GROUP_SECONDS", 1e-9)
-    results, _ = run("import os\ndef run(seed=0): return {'z': os.getpid() * (seed == 3)}")
+def test_late_difference_warns_about_the_earlier_runs(project):
+    source = "import os\ndef run(seed=0): return {'z': os.getpid() * (seed == 3)}"
+    results, _ = run(source, group_seconds=1e-9)
     assert any("fresh=true" in str(warning) for warning in results.warnings)
 
 
