@@ -232,3 +232,14 @@ def outbreaks(draw: st.DrawFn) -> Groups:
         "intervention": {},
     }
     return groups
+
+
+@st.composite
+def slow_links(draw: st.DrawFn) -> Groups:
+    """Return an outbreak in which a decision can be on its way for longer than it lives."""
+    groups = draw(outbreaks())
+    kind = draw(st.sampled_from(("push", "push_pull", "flood")))
+    delays = draw(group(latency=st.integers(2, 3), lifetime=st.integers(1, 2)))
+    groups["dissemination"] = draw(disseminations(kind)) | delays
+    groups["consensus"] |= {"vote_deadline": 6}
+    return groups

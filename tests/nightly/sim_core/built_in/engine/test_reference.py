@@ -10,7 +10,13 @@ from hypothesis import strategies as st
 
 from tests.support.network.reference.comparison import compare
 from tests.support.network.reference.coverage import REQUIRED
-from tests.support.network.reference.settings import Groups, configurations, outbreaks
+from tests.support.network.reference.settings import (
+    Groups,
+    configurations,
+    mostly,
+    outbreaks,
+    slow_links,
+)
 
 
 @pytest.mark.timeout(7_200)
@@ -18,7 +24,7 @@ def test_models_agree_and_everything_occurs(tmp_path_factory: pytest.TempPathFac
     seen = Counter()
 
     @settings(max_examples=3_000, derandomize=False)
-    @given(groups=configurations() | outbreaks(), seed=st.integers(0, 2**32))
+    @given(groups=configurations() | mostly(outbreaks(), slow_links()), seed=st.integers(0, 2**32))
     def agree(groups: Groups, seed: int) -> None:
         seen.update(compare(groups, seed, tmp_path_factory.getbasetemp()))
 
