@@ -9,6 +9,8 @@ An operand of a formula is the first of these that exists:
 1. a metric, an earlier outcome, or an expression such as `max(ill)` or `cash.median`;
 2. a numeric setting of the run, drawn or not: `parameters.size`, or just `size`.
 
+`run_formulas.py` has the exception for a parameter that is called `length`.
+
 If an intervention also sets `size`, the plain name could mean the value before or after the
 intervention. Such a formula is rejected before the runs start (`user_models/trials/formulas.py`).
 In a stored experiment, the formula has no value.
@@ -30,14 +32,14 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.categories import category_names
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names, with_metrics
-from quorumlab.sim_core.analysis.run_formulas import formula_values, setting_of
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
+from quorumlab.sim_core.analysis.run_formulas import formula_values, is_numeric_setting, setting_of
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.analysis.state_counts import unseen_counts, with_all_states
 from quorumlab.sim_core.config.outcomes import SECTION
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.metrics.arithmetic import Formula, Undefined, parse_formula
-from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
+from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.text.doubts import Doubt
@@ -84,6 +86,20 @@ def with_named_outcomes(
         first = next(index for index, run in enumerate(runs) if run.metrics)
         runs[first] = runs[first].with_warnings(warnings)
     return runs
+
+
+def outcomes_of_settings(runs: Sequence[RunRecord]) -> set[str]:
+    """Return the named outcomes that no result of the model enters, such as `arrivals / speed`."""
+    known = set(metric_names(runs))
+    found: set[str] = set()
+    for name, definition in meanings_of(runs).defined.items():
+        formula = _formula(definition, known)
+        if formula.subject == LENGTH:  # the steps, even if a parameter has that name
+            continue
+        others = [operand for operand in formula.operands if operand not in found]
+        if all(operand not in known and is_numeric_setting(runs, operand) for operand in others):
+            found.add(name)
+    return found
 
 
 def _with_unseen(

@@ -17,7 +17,8 @@ metric gets *outcomes* that suit its behaviour in the runs (see `courses.py`):
     runs end early                                  their length, and the share of such runs
     it repeats a setting, or alone never changes    its value, as a minor outcome
 
-If the study names its outcomes (`named_outcomes.py`), nothing is chosen. A metric keeps its last
+If the study names its outcomes (`named_outcomes.py`), nothing is chosen, but one that is computed
+from settings alone, such as `load: arrivals / speed` for an axis, is minor. A metric keeps its last
 value as its outcome if a setting such as `experiment.until` names it, or if the model itself
 describes it. The other metrics are *open*, even if the user has given them a direction or a unit. A
 *minor* outcome is probably an input or a by-product. It is still tested, but cannot weaken the
@@ -64,6 +65,7 @@ import numpy as np
 from quorumlab.sim_core.analysis.categories import codes, share_outcomes
 from quorumlab.sim_core.analysis.events import Values, are_events
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
+from quorumlab.sim_core.analysis.named_outcomes import outcomes_of_settings
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.series_outcomes import Proposal, Proposer
 from quorumlab.sim_core.analysis.state_counts import summaries_of_codes
@@ -110,8 +112,7 @@ def with_outcomes(
     known = metric_names(runs)
     finished = [run for run in runs if run.state == State.FINISHED]
     if meanings.defined:
-        given = [Outcome(name, name, is_given=True) for name in meanings.defined if name in known]
-        return _with_chosen(runs, [run.metrics for run in runs], outcomes=tuple(given))
+        return _with_chosen(runs, [run.metrics for run in runs], outcomes=_given(runs))
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
     coded = codes(finished) | summaries_of_codes(finished)
     metrics = [name for name in metrics if name not in coded or meanings.is_asked_for(name)]
@@ -151,6 +152,21 @@ def with_outcomes(
         added=tuple(name for name in table.names if name not in known),
         notes=tuple(chooser.notes(outcomes)),
     )
+
+
+def _given(runs: Sequence[RunRecord]) -> tuple[Outcome, ...]:
+    """Return the outcomes that the study names. Those that only rescale settings come last."""
+    known = metric_names(runs)
+    given = [Outcome(name, name, is_given=True) for name in meanings_of(runs).defined]
+    given = [outcome for outcome in given if outcome.name in known]
+    rescaled = outcomes_of_settings(runs)
+    results = [outcome for outcome in given if outcome.name not in rescaled]
+    minor = [
+        outcome._replace(is_minor=True, repeats=SETTING)
+        for outcome in given
+        if outcome.name in rescaled
+    ]
+    return (*results, *minor) if results else tuple(given)
 
 
 def _with_chosen(

@@ -2,6 +2,10 @@
 
 Named outcomes, the `y` of a figure, `--metric` and `load(metrics=...)` all use this module.
 `metrics/arithmetic.py` parses the formulas, and `series.with_expressions` reads their operands.
+
+A result goes before a setting of the same name, since the model has chosen both names. But `length`, the
+number of steps, is a name of quorumlab's. So in `cars / length`, a parameter `length` goes first. Alone or
+in a threshold, as in `length < 100`, the name always means the steps.
 """
 
 from __future__ import annotations
@@ -21,7 +25,7 @@ from quorumlab.sim_core.metrics.arithmetic import (
     Undefined,
     parse_formula,
 )
-from quorumlab.sim_core.metrics.expressions import parse_threshold
+from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.namesakes import ambiguous_name, overwritten_by
@@ -49,8 +53,8 @@ def formula_values(
 ) -> dict[str, float | None]:
     """Return a run's outcomes, and count the `tolerated` errors that leave outcomes undefined."""
     outcomes: dict[str, float | None] = {}
-    value_of = partial(_operand, run, outcomes)
     for name, formula in formulas.items():
+        value_of = partial(_operand, run, outcomes, formula)
         try:
             outcomes[name] = float(formula.evaluate(value_of))
         except tolerated as reason:
@@ -59,8 +63,17 @@ def formula_values(
     return outcomes
 
 
-def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
-    for values in (outcomes, run.metrics):
+def is_length_a_parameter(run: RunRecord, formula: Formula) -> bool:
+    """Return whether `length` in a formula is a parameter, and not the run's number of steps."""
+    meanings = run.meanings
+    if formula.subject == LENGTH or meanings.reports_length or LENGTH in meanings.defined:
+        return False
+    return isinstance(_first_setting(run, LENGTH), int | float)
+
+
+def _operand(run: RunRecord, outcomes: RunMetrics, formula: Formula, name: str) -> Number | None:
+    is_parameter = name == LENGTH and is_length_a_parameter(run, formula)
+    for values in () if is_parameter else (outcomes, run.metrics):
         if name in values:
             return values[name]
     threshold = parse_threshold(name)

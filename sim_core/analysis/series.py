@@ -142,7 +142,6 @@ def with_expressions(
     }
     if not formulas:
         return runs
-    # As in a named outcome, a result such as `length` goes before a setting of that name.
     operands = list(chain.from_iterable(formula.operands for formula in formulas.values()))
     with_operands = _with_plain_expressions(ledger, runs, operands)
     known = metric_names(with_operands)

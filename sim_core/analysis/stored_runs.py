@@ -138,6 +138,7 @@ def run_records(
         defined=defined,
         is_described_by_user=isinstance(section, Mapping) and section.keys() >= declared.keys(),
         titles=_own_section(experiment, TITLES),
+        reports_length=any(LENGTH in (row.summary or ()) for row in rows),
     )
     doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
     maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)

@@ -109,6 +109,15 @@ class Formula:
         """The operand, if the formula does nothing with it."""
         return self.root if isinstance(self.root, str) else None
 
+    @property
+    def subject(self) -> str | None:
+        """The operand, if the formula at most compares it with a number, as in `length > 20`."""
+        root = self.root
+        if isinstance(root, _Operation) and root.function in COMPARISONS.values():
+            left, right = root.arguments
+            return left if isinstance(left, str) and isinstance(right, int | float) else None
+        return self.only_operand
+
     def evaluate(self, value_of: Callable[[str], Number | None]) -> Number:
         """Return the value of the formula.
 

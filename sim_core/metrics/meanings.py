@@ -98,6 +98,8 @@ class Meanings:
     chosen what they are, so that they need no outcomes."""
     titles: Mapping[str, str] = field(default_factory=dict)
     """The setting `titles`, which also names factors and their values."""
+    reports_length: bool = True
+    """Whether a metric `length` would be the model's own, and not the steps that quorumlab counts."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.

@@ -71,6 +71,15 @@ def test_study_names_its_outcomes_and_every_table_has_them():
     assert "recovered" not in said
 
 
+def test_outcomes_that_only_rescale_settings_do_not_lead_the_answer():
+    axes = ("outcomes.hundreds=size / 100", "outcomes.twice=2 * hundreds")
+    ran(*SWEEP, *axes, "outcomes.peak=max(ill) + 0 * twice", name="axes")
+    lines = answer("axes").splitlines()
+    assert lines[1].startswith("• peak rises with size")
+    assert "• hundreds and twice only repeat settings" in [line.strip() for line in lines]
+    assert quorumlab.load("axes").means["twice"].tolist() == [0.2, 0.4, 0.8]
+
+
 def test_further_outcome_simulates_nothing():
     ran(*SWEEP, "outcomes.peak=max(ill)", name="more")
     more = ran(*SWEEP, "outcomes.peak=max(ill)", "outcomes.half=peak / 2", name="more")
