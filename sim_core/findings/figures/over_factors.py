@@ -97,7 +97,7 @@ def display_of(subject: Subject) -> Display:
     if len(widths) and not (has_groups or is_asked):
         # Bands as wide as this would hide the curves.
         if len(layout.factors) > 1 and np.median(widths) > _span(value) / 2:
-            on_intervals = f"means, whose 95 % intervals are about {_margins(widths / 2)}"
+            on_intervals = f"means, whose 95 % intervals {_margins(value - low, high - value)}"
         elif subject.controls is None and widths.max() > WIDEST * _span(runs["value"].to_numpy()):
             on_intervals = "means, of too few runs for useful intervals"
     dots = {}
@@ -118,15 +118,23 @@ def display_of(subject: Subject) -> Display:
     return Display(means, axis, shows_intervals, on_intervals, dots, has_groups, on_runs)
 
 
-def _margins(half_widths: Values) -> str:
-    """Return the size of intervals in words. One number stands for all only if they are alike.
+def _margins(below: Values, above: Values) -> str:
+    """Return how far intervals reach, in words. One number stands for all only if they are alike.
 
-    >>> _margins(np.array([9.5, 10, 11])), _margins(np.array([0.3, 19, 24]))
-    ('± 10', '± 0.3 to ± 24')
+    >>> alike, unlike = np.array([9.5, 10, 11]), np.array([0.3, 19, 24])
+    >>> _margins(alike, alike), _margins(unlike, unlike)
+    ('are about ± 10', 'are about ± 0.3 to ± 24')
+    >>> _margins(np.array([0, 0.097]), np.array([0.308, 0.345]))
+    'reach up to 0.097 below and 0.345 above them'
     """
-    if half_widths.max() <= ALIKE * half_widths.min():
-        return f"± {plain(np.median(half_widths))}"
-    return f"± {plain(half_widths.min())} to ± {plain(half_widths.max())}"
+    has_interval = ~np.isnan(below + above)
+    below = below[has_interval]
+    above = above[has_interval]
+    if not np.allclose(below, above, rtol=0.05, atol=0):  # such as those of shares and of ratios
+        return f"reach up to {plain(below.max())} below and {plain(above.max())} above them"
+    if above.max() <= ALIKE * above.min():
+        return f"are about ± {plain(np.median(above))}"
+    return f"are about ± {plain(above.min())} to ± {plain(above.max())}"
 
 
 def _span(values: Values) -> float:

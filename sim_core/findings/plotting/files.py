@@ -9,10 +9,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
+from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.gridspec import GridSpec, SubplotParams
 from matplotlib.layout_engine import ConstrainedLayoutEngine
+from matplotlib.text import Text
+from matplotlib.transforms import ScaledTranslation
 
+from quorumlab.sim_core.findings.plotting.named_steps import LABEL
 from quorumlab.sim_core.text.escaping import printable
 
 SUFFIXES = (".svg", ".png", ".pdf")
@@ -27,6 +31,8 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
     because its axis titles could otherwise fall outside a small page. Its panels get room for their
     labels, unless their spacing has been set.
     """
+    for axes in figure.axes:
+        _lift_headings(axes, figure)
     has_layout = isinstance(figure.get_layout_engine(), ConstrainedLayoutEngine)
     options: dict[str, Any] = {} if has_layout else {"bbox_inches": "tight", "pad_inches": 0.03}
     if has_layout:  # once for all formats, which is faster, and gives all the same picture
@@ -45,13 +51,42 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
     return contents
 
 
+def _lift_headings(axes: Axes, figure: Figure) -> None:
+    """Lift a panel's headings if they would lie on a legend or a step's title above the panel.
+
+    A user's function adds its heading after those have been placed.
+    """
+    headings = [
+        child
+        for child in axes.get_children()
+        if isinstance(child, Text) and child.get_text() and child not in axes.texts
+    ]
+    if not headings:
+        return
+    others = [axes.get_legend(), *(text for text in axes.texts if text.get_label() == LABEL)]
+    boxes = [other.get_window_extent() for other in others if other is not None]
+    above = [box for box in boxes if box.y0 >= axes.bbox.y1]
+    if any(heading.get_window_extent().count_overlaps(above) for heading in headings):
+        inches = (max(box.y1 for box in above) - axes.bbox.y1) / figure.dpi
+        lift = ScaledTranslation(0, inches, figure.dpi_scale_trans)
+        for heading in headings:
+            heading.set_transform(heading.get_transform() + lift)
+
+
 def _has_unspaced_panels(figure: Figure) -> bool:
-    """Return whether a figure is one grid of panels, all still where `plt.subplots` has put them."""
+    """Return whether a figure is one grid of panels, all still where `plt.subplots` has put them.
+
+    It must have nothing else that was placed to suit them, since `tight_layout` would ignore that.
+    """
+    headings = figure.get_suptitle(), figure.get_supxlabel(), figure.get_supylabel()
+    if figure.legends or any(text.get_text() not in headings for text in figure.texts):
+        return False
     places = [axes.get_subplotspec() for axes in figure.axes]
     grids = {place and place.get_gridspec() for place in places}
     grid = grids.pop() if len(grids) == 1 else None
     return (
         len(places) > 1
+        and all(axes.get_in_layout() for axes in figure.axes)  # `set_position` switches that off
         and figure.get_layout_engine() is None
         and isinstance(grid, GridSpec)
         and not grid.locally_modified_subplot_params()

@@ -58,7 +58,9 @@ def add_legend(
             legend = axes.legend(handles, labels, **_titled(title, room))
             legend.set_in_layout(False)
             figure.draw_without_rendering()
-            if is_free(axes, legend.get_window_extent().padded(2)):
+            box = legend.get_window_extent().padded(2)
+            labelled = [text.get_window_extent() for text in axes.texts]
+            if is_free(axes, box) and not box.count_overlaps(labelled):
                 return 0
             legend.remove()
     is_of_figure = is_shared and len(panels) > 1

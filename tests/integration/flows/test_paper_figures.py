@@ -206,6 +206,24 @@ def test_own_spacing_of_panels_is_kept():
     assert right.bbox.x0 == pytest.approx(left.bbox.x1)
 
 
+@pytest.mark.parametrize(
+    "place",
+    [
+        lambda figure: figure.legend([figure.axes[0].patch], ["key"], loc="upper center"),
+        lambda figure: figure.text(0.5, 0.02, "Common title"),
+        lambda figure: figure.axes[1].set_position([0.6, 0.5, 0.2, 0.3]),
+    ],
+    ids=["legend", "text", "panel"],
+)
+def test_panels_stay_if_something_was_placed_beside_them(place):
+    figure = Figure()
+    figure.subplots(1, 2)
+    place(figure)
+    before = [axes.get_position().bounds for axes in figure.axes]
+    contents_of(figure, "two", [".png"])
+    assert [axes.get_position().bounds for axes in figure.axes] == before
+
+
 def test_title_of_a_step_leaves_a_curve_at_the_top():
     figure = Figure()
     axes = figure.subplots()
@@ -225,6 +243,21 @@ def test_title_of_a_step_stands_above_a_full_panel():
     mark_named_steps(axes, SimpleNamespace(named_steps=[(5, "Lockdown")]), 2)
     move_off_marks(figure, [axes])
     assert axes.texts[0].get_window_extent().y0 > axes.bbox.y1
+    headings = [axes.set_title("(a) Ill", loc=side) for side in ("left", "center")]
+    contents_of(figure, "one", [".png"])
+    top = axes.texts[0].get_window_extent().y1
+    assert all(heading.get_window_extent().y0 > top for heading in headings)
+
+
+def test_heading_that_is_added_later_stands_above_the_legend():
+    figure = Figure(layout="constrained")
+    axes = figure.subplots()
+    axes.legend([axes.patch], ["key"], loc="lower center", bbox_to_anchor=(0.5, 1))
+    heading = axes.set_title("(a) Waits")
+    contents_of(figure, "one", [".png"])
+    legend = axes.get_legend().get_window_extent()
+    assert axes.bbox.y1 <= legend.y0 < legend.y1 <= heading.get_window_extent().y0
+    assert heading.get_window_extent().y1 <= figure.bbox.y1
 
 
 def test_plot_takes_the_same_fields():
