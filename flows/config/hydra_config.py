@@ -43,8 +43,14 @@ from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.interpolations import refuse_large_interpolations
 from quorumlab.flows.config.names import is_foreign, names_in, with_readable_key
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
-from quorumlab.flows.config.project_files import ProjectFile, files_read, leaves, project_files
-from quorumlab.flows.config.search_path import CONF, files_of, own_folders
+from quorumlab.flows.config.project_files import (
+    ProjectFile,
+    files_read,
+    folders_of_users,
+    leaves,
+    project_files,
+)
+from quorumlab.flows.config.search_path import CONF, files_of
 from quorumlab.flows.config.variables import explained_copying, take_variables
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.compat.keys import allow_old_key
@@ -93,10 +99,10 @@ def initialized(
     checked = check_overrides(overrides, config_name)
     files = [(str(path), path.stat().st_mtime_ns) for path in sorted(CONF.rglob("*.yaml"))]
     _now_values.clear()
-    if files != _cached_files or own_folders():
+    if files != _cached_files or folders_of_users():
         owners_of.cache_clear()
         _compose.cache_clear()
-        _cached_files[:] = [*files, *own_folders()]
+        _cached_files[:] = [*files, *folders_of_users()]
     callers_hydra = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
     GlobalHydra.instance().clear()
     try:

@@ -88,7 +88,7 @@ def _hint_for_user_model(overrides: Sequence[str], key: str = "") -> str:
     )
 
 
-def _text_of(error: Exception) -> str:
+def _text_of(error: BaseException) -> str:
     return (
         " ".join(str(error).split())
         .replace("++parameters.", "parameters.")
@@ -123,6 +123,12 @@ def _describe_hydra(error: Exception) -> str:
         elif suggestion := _nearest_key(key):
             hint = did_you_mean([repr(suggestion)])
         return f"unknown key {shown(key)}; {hint}"
+    if merged := re.match(r"Error merging override (.*)", text):
+        reason = _text_of(error.__cause__ or error).partition(" full_key:")[0]
+        return (
+            f"{shown(merged[1].lstrip('+'))} does not fit its key: {shortened(reason, MAX_MESSAGE)}. "
+            "quorumlab run --cfg job shows the keys and their values"
+        )
     if NOT_UNDERSTOOD.search(text) and isinstance(error, OverrideParseException):
         return _describe_key(error.override.lstrip("+"))
     advice = r"\s*(Set the environment variable HYDRA_FULL_ERROR|Config search path).*"

@@ -46,6 +46,8 @@ BASE = "quorumlab"
 IS_OURS = re.compile(rf"(?m)^(defaults:.*\b|\s*-\s*['\"]?/?){BASE}\b")
 HEADER = re.compile(r"(?m)^# *@package +(\S+)")
 """The `@package` header. Hydra misses it after a byte order mark, `---` or long comments."""
+BUILT_IN_STUDY = re.compile(r"(?sm)\A# @package _global_.*^  - override /model: network\s")
+"""Each built-in study has the header, and chooses the built-in model in this way."""
 _read: ContextVar[dict[Path, ProjectFile]] = ContextVar("read")
 
 
@@ -66,18 +68,23 @@ class ProjectSearchPath(SearchPathPlugin):
     def manipulate_search_path(self, search_path: ConfigSearchPath) -> None:
         """Add the user's folders to Hydra's search path."""
         if _read.get(None) is not None:
-            has_added = any(map(_is_added_study, CONF.glob("study/*.yaml")))
-            for folder in [*own_folders(), CONF] if has_added else own_folders():
+            for folder in folders_of_users():
                 search_path.prepend("project", f"project://{folder}", anchor="main")
 
 
+def folders_of_users() -> list[Path]:
+    """Return the folders that have configuration files of the user's."""
+    has_added = any(map(_is_added_study, CONF.glob("study/*.yaml")))
+    return [*own_folders(), CONF] if has_added else own_folders()
+
+
 def _is_added_study(file: Path) -> bool:
-    """Return whether a file in the package's `conf/` is a user's study. Built-in ones have a header.
+    """Return whether a file in the package's `conf/` is a user's study.
 
     After `make run`, users are in the clone, so `conf/study/NAME.yaml` is a path in the package.
     """
     is_study = file.parent == CONF / "study" and file.is_file()
-    return is_study and not HEADER.search(decoded(file.read_bytes()))
+    return is_study and not BUILT_IN_STUDY.match(decoded(file.read_bytes()))
 
 
 class ProjectSource(FileConfigSource):

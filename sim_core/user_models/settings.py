@@ -37,6 +37,15 @@ Seeding = Literal["shared", "single", "separate"]
 has its own. `single` is for a model to which both give the same numbers, so its runs keep their keys."""
 
 
+def _naming_an_attribute(stop_when: str | None) -> str | None:
+    if stop_when is not None and not re.match(STOP_WHEN, stop_when):
+        raise ValueError(
+            "expected the name of an attribute, such as `done` or `not running`. For a condition, "
+            "give your model or a subclass a property that tests it, and name that property"
+        )
+    return stop_when
+
+
 def _with_one_group(pattern: str) -> str:
     try:
         n_groups = re.compile(pattern).groups
@@ -154,7 +163,7 @@ class ExternalSettings(ModelSettings):
     further_seeds: Added[Texts | None] = None
     """Further parameters that each get a seed of their own. The default is the parameters that have
     a usual name for a seed."""
-    stop_when: Added[str | None] = Field(None, pattern=STOP_WHEN)
+    stop_when: Added[Annotated[str | None, AfterValidator(_naming_an_attribute)]] = None
     """The attribute with which a model that takes steps ends its run early, such as `done` or `not
     running`. With `never`, no attribute ends a run. The default is `not running` if the model has a
     boolean `running`."""

@@ -49,12 +49,18 @@ def _as_text(value: object) -> object:
 
 def _may_be_copied(names: tuple[str, ...]) -> tuple[str, ...]:
     for name in map(_as_name, names):
-        if name in (*THREAD_COUNTS, HASH_SEED):
-            raise ValueError(
-                f"results depend on {name}, so it cannot be copied from your environment. Set "
-                f"{ENV_SET}.{name}=VALUE instead"
-            )
+        if obstacle := _obstacle_to_copying(name):
+            raise ValueError(obstacle)
     return names
+
+
+def _obstacle_to_copying(name: str) -> str | None:
+    if name not in (*THREAD_COUNTS, HASH_SEED):
+        return None
+    return (
+        f"results depend on {name}, so it cannot be copied from your environment. Set "
+        f"{ENV_SET}.{name}=VALUE instead"
+    )
 
 
 Name = Annotated[str, AfterValidator(_as_name)]
@@ -115,6 +121,5 @@ class HydraSection(Frozen):
 
 def not_set(name: str) -> ConfigurationError:
     """Return the error for a variable of `env_copy` that the command lacks."""
-    return ConfigurationError(
-        f"the variable {shown(name)} is not set. Export it before you start quorumlab", key=ENV_COPY
-    )
+    problem = f"the variable {shown(name)} is not set. Export it before you start quorumlab"
+    return ConfigurationError(_obstacle_to_copying(name) or problem, key=ENV_COPY)

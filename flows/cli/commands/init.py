@@ -15,7 +15,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescap
 from rich.console import Console
 
 from quorumlab.flows.config.metric_overrides import quote_expressions
-from quorumlab.flows.config.overrides import as_name, choose_model
+from quorumlab.flows.config.overrides import as_name, choose_model, quote_options, quote_title
 from quorumlab.flows.config.registered import CLASSES, registration
 from quorumlab.flows.config.swept_policies import offered_settings
 from quorumlab.flows.environment import workspace_folder
@@ -263,9 +263,9 @@ def _for_sweeper(sweep: Mapping[str, str]) -> dict[str, str]:
     >>> _for_sweeper({"parameters.size": "1,2", "outcomes.share": "max(ill)/size"})
     {'parameters.size': '1,2', 'outcomes.share': "'max(ill)/size'"}
     """
-    return {
-        key: quote_expressions(f"{key}={text}").partition("=")[2] for key, text in sweep.items()
-    }
+    overrides = (quote_options(quote_title(f"{key}={text}")) for key, text in sweep.items())
+    pairs = (quote_expressions(override).partition("=") for override in overrides)
+    return {key: text for key, _, text in pairs}
 
 
 def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str]:

@@ -10,6 +10,7 @@ import pandas as pd
 import pytest
 import yaml
 
+import quorumlab
 from quorumlab.flows.deployed.model_form import model_form
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import attempt, write
@@ -175,11 +176,15 @@ def test_point_that_is_gone_is_named_like_a_new_one():
 
 
 def test_the_first_study_of_a_project_is_the_last_sweep():
-    sweep("1,2", "experiment.name=e", "outcomes.load=max(wait, 1)/staff")
+    titles = {"load": "Load (per head), mean", "staff": r"Staff ${\beta}$"}
+    typed = [f"titles.{name}={title}" for name, title in titles.items()]
+    sweep("1,2", "experiment.name=e", "outcomes.load=max(wait, 1)/staff", *typed)
     call("init", "--model", "model.py:simulate")
-    said = attempt("+study=example", "experiment.replicates=3").out
+    said = attempt("+study=example", "experiment.replicates=3", "experiment.name=s").out
     assert "6 of 6 runs finished (6 reused)" in said
     assert "default_model" not in said
+    axes = quorumlab.load("s").figure(x="staff", y="load").axes[0]
+    assert (axes.get_ylabel(), axes.get_xlabel()) == tuple(titles.values())
 
 
 def test_an_edit_does_not_turn_the_table_and_a_metric_keeps_its_direction():

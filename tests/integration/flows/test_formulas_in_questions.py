@@ -65,9 +65,34 @@ def test_unknown_name_is_refused(name, message):
         quorumlab.load("town", metrics=[name])
 
 
+@pytest.mark.parametrize("stop", [(), ("stop_when=is_over",)])
+def test_parameter_called_length_is_not_the_number_of_steps(stop):
+    is_over = "    is_over = property(lambda self: self.day >= 3)\n"
+    Path("road.py").write_text(TOWN.replace("size=10", "size=10, length=8") + is_over)
+    road = "-m", "--model", "road.py:Town", "parameters.length=8,16", *stop
+    outcomes = "outcomes.density=ill/length", "outcomes.days=length", "outcomes.rate=ill/days"
+    name = f"road{len(stop)}"
+    size = f"simulation.steps={3 + len(stop)}", "experiment.replicates=1"
+    ran(*road, *size, *outcomes, name=name)
+    # A run has 3 steps and ends with 4 ill.
+    results = quorumlab.load(name, metrics=["length", "2*ill/length", "length>5"])
+    expected = {"density": [0.5, 0.25], "days": [3, 3], "rate": [4 / 3, 4 / 3]}
+    expected |= {"2*ill/length": [1, 0.5], "length>5": [0, 0]}
+    assert {name: results.runs[name].tolist() for name in expected} == expected
+    figure = quorumlab.load(name).figure(x="parameters.length", y=["ill/length", "32/length"])
+    curves = [list(line.get_ydata()) for line in figure.axes[0].lines]
+    assert ([0.5, 0.25] in curves, [4, 2] in curves) == (True, True)
+    assert "repeat" not in call("compare", name).out
+
+
+def test_condition_in_place_of_an_attribute_is_refused():
+    refused = call("run", "--model", "town.py:Town", "stop_when='day>2'", columns=400)
+    assert "a property that tests it" in refused.err
+
+
 def test_result_goes_before_a_setting_of_its_name():
-    Path("ward.py").write_text(TOWN.replace("size=10", "size=10, length=1000, cost=7"))
-    ward = "--model", "ward.py:Town", "parameters.length=1000", "parameters.cost=7"
+    Path("ward.py").write_text(TOWN.replace("size=10", "size=10, cost=7"))
+    ward = "--model", "ward.py:Town", "parameters.cost=7"
     outcomes = "outcomes.each=cost/ill", "outcomes.dear=(cost>39) * 3"
     size = "simulation.steps=3", "experiment.replicates=1"
     ran(*ward, *size, "comparison.cost.ill=10", *outcomes, name="ward")

@@ -34,6 +34,8 @@ def refusal(line, config_name="config"):
             "-m adversary=flipper 'adversary.share=range(0.1,0.4,0.0)'",
             "the step of a range must not be zero",
         ),
+        ("model=external parameters=[1]", "'parameters=[1]' does not fit its key: Cannot merge"),
+        ("model=external hydra.job.env_copy=[PYTHONHASHSEED]", "env_set.PYTHONHASHSEED=VALUE"),
         ("model=external parameters.β=1,2", "add -m to sweep over these values"),
         ("model=external program=gone.py:f", "program: there is no file"),
         (f"-m {MORRIS} simulation.nodes=10,20", "put their keys into design.factors"),
