@@ -99,6 +99,8 @@ def _text_of(error: BaseException) -> str:
 def _describe_hydra(error: Exception) -> str:
     """Return Hydra's message without its advice for developers, and suggest the intended key."""
     text = _text_of(error)
+    if not text and isinstance(error.__cause__, Exception):  # Hydra has only wrapped it
+        return _describe_hydra(error.__cause__)
     if isinstance(error, OmegaConfBaseException) and error.full_key:
         text = text.rpartition("FormulaError raised while resolving interpolation: ")[2]
         reason = shortened(text.partition(" full_key:")[0], MAX_MESSAGE)

@@ -46,8 +46,11 @@ BASE = "quorumlab"
 IS_OURS = re.compile(rf"(?m)^(defaults:.*\b|\s*-\s*['\"]?/?){BASE}\b")
 HEADER = re.compile(r"(?m)^# *@package +(\S+)")
 """The `@package` header. Hydra misses it after a byte order mark, `---` or long comments."""
-BUILT_IN_STUDY = re.compile(r"(?sm)\A# @package _global_.*^  - override /model: network\s")
-"""Each built-in study has the header, and chooses the built-in model in this way."""
+BUILT_IN_STUDIES = (
+    "breaking_point", "committee", "cooperation", "gossip_cost", "non_iid", "nsl_kdd",
+    "nsl_kdd_detectors", "quickstart", "quorum", "smtp_detectors",
+)  # fmt: skip
+"""Any other study in the package's `conf/` is a user's, even if it began as a copy of one of these."""
 _read: ContextVar[dict[Path, ProjectFile]] = ContextVar("read")
 
 
@@ -84,7 +87,7 @@ def _is_added_study(file: Path) -> bool:
     After `make run`, users are in the clone, so `conf/study/NAME.yaml` is a path in the package.
     """
     is_study = file.parent == CONF / "study" and file.is_file()
-    return is_study and not BUILT_IN_STUDY.match(decoded(file.read_bytes()))
+    return is_study and file.stem not in BUILT_IN_STUDIES
 
 
 class ProjectSource(FileConfigSource):

@@ -33,7 +33,14 @@ from typing import TYPE_CHECKING
 from quorumlab.sim_core.analysis.categories import category_names
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
-from quorumlab.sim_core.analysis.run_formulas import formula_values, is_numeric_setting, setting_of
+from quorumlab.sim_core.analysis.run_formulas import (
+    formula_values,
+    is_about_steps,
+    is_length_a_parameter,
+    is_numeric_setting,
+    plain_setting,
+    setting_of,
+)
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.analysis.state_counts import unseen_counts, with_all_states
 from quorumlab.sim_core.config.outcomes import SECTION
@@ -42,6 +49,7 @@ from quorumlab.sim_core.metrics.arithmetic import Formula, Undefined, parse_form
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.runs.derived import ABSENT
+from quorumlab.sim_core.runs.namesakes import AMBIGUOUS
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import shown, similar_names
 
@@ -75,7 +83,7 @@ def with_named_outcomes(
             # The operands were only needed here, and would otherwise become columns.
             runs[index] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
     n_runs = sum(bool(record.metrics) for record in records)
-    warnings = [_name_taken(name) for name in taken]
+    warnings = [_name_taken(name) for name in taken] + _on_length(records, formulas)
     warnings += [
         Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (name,)) for name in unseen
     ]
@@ -94,12 +102,36 @@ def outcomes_of_settings(runs: Sequence[RunRecord]) -> set[str]:
     found: set[str] = set()
     for name, definition in meanings_of(runs).defined.items():
         formula = _formula(definition, known)
-        if formula.subject == LENGTH:  # the steps, even if a parameter has that name
-            continue
         others = [operand for operand in formula.operands if operand not in found]
-        if all(operand not in known and is_numeric_setting(runs, operand) for operand in others):
+        if any(is_length_a_parameter(run, formula) for run in runs[:1]):
+            others.remove(LENGTH)
+        if not is_about_steps(formula) and all(_is_setting(each, runs) for each in others):
             found.add(name)
     return found
+
+
+def _is_setting(name: str, runs: Sequence[RunRecord]) -> bool:
+    """Return whether a name is a numeric setting, which the model at most reports back."""
+    reporting = (run for run in runs if name in run.metrics)
+    return is_numeric_setting(runs, name) and all(
+        run.metrics[name] == plain_setting(run, name) for run in reporting
+    )
+
+
+def _on_length(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[Doubt]:
+    """Warn if `length` is taken for a parameter, although the runs have lengths of their own."""
+    stopped = next(
+        (run for run in runs if run.details.get(LENGTH, run.horizon) < run.horizon), None
+    )
+    message = f"In {{subjects}}, {LENGTH} is the parameter, and not the number of steps"
+    advice = (
+        f"Write parameters.{LENGTH}. For the steps, name an outcome first, as in `days: {LENGTH}`."
+    )
+    return [
+        Doubt(AMBIGUOUS, message, (name,), advice)
+        for name, formula in formulas.items()
+        if stopped is not None and is_length_a_parameter(stopped, formula)
+    ]
 
 
 def _with_unseen(

@@ -4,8 +4,8 @@ Named outcomes, the `y` of a figure, `--metric` and `load(metrics=...)` all use 
 `metrics/arithmetic.py` parses the formulas, and `series.with_expressions` reads their operands.
 
 A result goes before a setting of the same name, since the model has chosen both names. But `length`, the
-number of steps, is a name of quorumlab's. So in `cars / length`, a parameter `length` goes first. Alone or
-in a threshold, as in `length < 100`, the name always means the steps.
+number of steps, is a name of quorumlab's. So in `cars / length`, a parameter `length` goes first. The name
+still means the steps if it stands alone, or is compared with a number or with `simulation.steps`.
 """
 
 from __future__ import annotations
@@ -63,12 +63,25 @@ def formula_values(
     return outcomes
 
 
+def is_about_steps(formula: Formula) -> bool:
+    """Return whether a formula asks for the number of steps, whatever parameters the model has.
+
+    >>> [is_about_steps(parse_formula(text)) for text in ("length", "20 > length", "cars > length")]
+    [True, True, False]
+    """
+    sides = formula.compared
+    has_limit = any(isinstance(side, int | float) or side == STEPS for side in sides)
+    return formula.only_operand == LENGTH or (LENGTH in sides and has_limit)
+
+
 def is_length_a_parameter(run: RunRecord, formula: Formula) -> bool:
     """Return whether `length` in a formula is a parameter, and not the run's number of steps."""
     meanings = run.meanings
-    if formula.subject == LENGTH or meanings.reports_length or LENGTH in meanings.defined:
+    if meanings.reports_length or LENGTH in meanings.defined:
         return False
-    return isinstance(_first_setting(run, LENGTH), int | float)
+    if LENGTH not in formula.operands or is_about_steps(formula):
+        return False
+    return isinstance(plain_setting(run, LENGTH), int | float)
 
 
 def _operand(run: RunRecord, outcomes: RunMetrics, formula: Formula, name: str) -> Number | None:
@@ -92,10 +105,11 @@ def setting_of(run: RunRecord, name: str, key: str = "") -> object:
     other = overwritten_by(run.config, name)
     if other is not None and change_step(run) is not None:
         raise ambiguous_name(name, other, key)
-    return _first_setting(run, name)
+    return plain_setting(run, name)
 
 
-def _first_setting(run: RunRecord, name: str) -> object:
+def plain_setting(run: RunRecord, name: str) -> object:
+    """Return the run's setting for a name, before any intervention, or `ABSENT`."""
     if name == STEPS:  # no run key covers it
         return run.horizon
     settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
@@ -106,7 +120,7 @@ def _first_setting(run: RunRecord, name: str) -> object:
 def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:
     """Return whether a name stands for a setting that is a number at some point."""
     examples = {run.label: run for run in runs}.values()
-    return any(isinstance(_first_setting(run, name), int | float) for run in examples)
+    return any(isinstance(plain_setting(run, name), int | float) for run in examples)
 
 
 def arithmetic_in(name: str) -> Formula | None:

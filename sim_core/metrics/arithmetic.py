@@ -110,13 +110,12 @@ class Formula:
         return self.root if isinstance(self.root, str) else None
 
     @property
-    def subject(self) -> str | None:
-        """The operand, if the formula at most compares it with a number, as in `length > 20`."""
+    def compared(self) -> tuple[_Node, ...]:
+        """The two sides, if the formula is a comparison."""
         root = self.root
         if isinstance(root, _Operation) and root.function in COMPARISONS.values():
-            left, right = root.arguments
-            return left if isinstance(left, str) and isinstance(right, int | float) else None
-        return self.only_operand
+            return root.arguments
+        return ()
 
     def evaluate(self, value_of: Callable[[str], Number | None]) -> Number:
         """Return the value of the formula.

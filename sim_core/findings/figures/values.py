@@ -13,13 +13,18 @@ from quorumlab.sim_core.analysis.categories import category_names, shares_of_cat
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
-from quorumlab.sim_core.analysis.run_formulas import is_numeric_setting, with_formulas
+from quorumlab.sim_core.analysis.run_formulas import (
+    is_length_a_parameter,
+    is_numeric_setting,
+    with_formulas,
+)
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.analysis.state_counts import count_names
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures.axes import drawable
 from quorumlab.sim_core.findings.figures.table import Entry
 from quorumlab.sim_core.metrics.arithmetic import Formula, FormulaError, Undefined, parse_formula
+from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -154,8 +159,11 @@ def is_theory(name: str, runs: Sequence[RunRecord]) -> bool:
     known = metric_names(runs)
     if name in known or any(name.startswith(f"{category}=") for category in category_names(runs)):
         return False
-    operands = formula_of(name, known).operands
-    return all(operand not in known and is_fixed_setting(operand, runs) for operand in operands)
+    formula = formula_of(name, known)
+    results = set(known)
+    if any(is_length_a_parameter(run, formula) for run in runs[:1]):
+        results.discard(LENGTH)
+    return all(each not in results and is_fixed_setting(each, runs) for each in formula.operands)
 
 
 def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:

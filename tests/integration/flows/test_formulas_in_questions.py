@@ -71,18 +71,21 @@ def test_parameter_called_length_is_not_the_number_of_steps(stop):
     Path("road.py").write_text(TOWN.replace("size=10", "size=10, length=8") + is_over)
     road = "-m", "--model", "road.py:Town", "parameters.length=8,16", *stop
     outcomes = "outcomes.density=ill/length", "outcomes.days=length", "outcomes.rate=ill/days"
+    outcomes = "outcomes.half=length/2", *outcomes, "outcomes.early='length < simulation.steps'"
     name = f"road{len(stop)}"
     size = f"simulation.steps={3 + len(stop)}", "experiment.replicates=1"
     ran(*road, *size, *outcomes, name=name)
     # A run has 3 steps and ends with 4 ill.
     results = quorumlab.load(name, metrics=["length", "2*ill/length", "length>5"])
     expected = {"density": [0.5, 0.25], "days": [3, 3], "rate": [4 / 3, 4 / 3]}
-    expected |= {"2*ill/length": [1, 0.5], "length>5": [0, 0]}
+    expected |= {"2*ill/length": [1, 0.5], "length>5": [0, 0], "early": [len(stop)] * 2}
     assert {name: results.runs[name].tolist() for name in expected} == expected
     figure = quorumlab.load(name).figure(x="parameters.length", y=["ill/length", "32/length"])
     curves = [list(line.get_ydata()) for line in figure.axes[0].lines]
     assert ([0.5, 0.25] in curves, [4, 2] in curves) == (True, True)
-    assert "repeat" not in call("compare", name).out
+    said = call("compare", name, columns=400).out
+    assert said.index("density") < said.index("half")
+    assert ("length is the parameter, and not the number of steps" in said) == bool(stop)
 
 
 def test_condition_in_place_of_an_attribute_is_refused():

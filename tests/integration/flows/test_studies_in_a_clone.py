@@ -9,11 +9,8 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.search_path import CONF
 
 
-def test_no_built_in_study_is_taken_for_a_users():
-    names = ("quickstart", "committee", "nsl_kdd_detectors", "smtp_detectors")
-    assert not [
-        name for name in names if project_files._is_added_study(CONF / f"study/{name}.yaml")
-    ]
+def test_each_listed_built_in_study_exists():
+    assert {*project_files.BUILT_IN_STUDIES} <= {path.stem for path in CONF.glob("study/*.yaml")}
 
 
 @pytest.mark.parametrize("header", ["", "# @package _global_\n"])

@@ -80,6 +80,13 @@ def test_outcomes_that_only_rescale_settings_do_not_lead_the_answer():
     assert quorumlab.load("axes").means["twice"].tolist() == [0.2, 0.4, 0.8]
 
 
+def test_rescaled_setting_that_the_model_reports_back_does_not_lead_the_answer():
+    write({"echo.py": "def run(rate=1, seed=0): return {'rate': rate, 'y': -9 * rate + seed % 2}"})
+    outcomes = "outcomes.twice=2 * rate", "outcomes.height=y"
+    ran("-m", "--model", "echo.py:run", "parameters.rate=1,2,3", *outcomes, name="echo")
+    assert answer("echo").splitlines()[1].startswith("• height falls with rate")
+
+
 def test_further_outcome_simulates_nothing():
     ran(*SWEEP, "outcomes.peak=max(ill)", name="more")
     more = ran(*SWEEP, "outcomes.peak=max(ill)", "outcomes.half=peak / 2", name="more")

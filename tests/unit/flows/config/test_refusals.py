@@ -3,8 +3,11 @@
 import shlex
 
 import pytest
+from hydra.errors import ConfigCompositionException
+from omegaconf.errors import GrammarParseError
 
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.commands.projects import write
 
@@ -130,3 +133,8 @@ def test_variable_that_hydra_cannot_copy_is_not_revealed(monkeypatch):
 def test_table_is_refused(line, table, words):
     write({"t.csv": table + "\n"})
     assert words in refusal(line)
+
+
+def test_error_that_hydra_wraps_without_words_shows_its_cause():
+    with pytest.raises(ConfigurationError, match="token recognition error"), explained([]):
+        raise ConfigCompositionException from GrammarParseError("token recognition error")
