@@ -59,7 +59,7 @@ CONFIG: dict[str, Any] = {
     "legend": {
         "orient": "bottom", "offset": 12, "columnPadding": 18,
         "titleColor": INK, "titleFontWeight": "normal", "titleFontSize": 12, "labelColor": INK,
-        "labelFontSize": 12, "labelLimit": 260, "rowPadding": 4,
+        "labelFontSize": 12, "labelLimit": 600, "rowPadding": 4,
         "symbolType": "stroke", "symbolSize": 300, "symbolOpacity": 1, "symbolFillColor": "transparent",
         "symbolStrokeWidth": 2,
     },

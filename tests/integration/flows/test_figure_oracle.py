@@ -34,6 +34,7 @@ FIGURES = {
     390: (0, 11, 13),
     1015: (4,),
     1019: (1, 6),
+    7007: (1,),
 }
 """The numbers of the figures of each seed. Number 0 is the default figure."""
 
