@@ -63,6 +63,11 @@ class Subject:
         return [entry for entry in self.entries if not entry.is_theory] or list(self.entries)
 
     @property
+    def is_theory(self) -> bool:
+        """Whether no entry is a result of the runs, as in a theory's own panel."""
+        return all(entry.is_theory for entry in self.entries)
+
+    @property
     def heading(self) -> str:
         """The title of the figure."""
         name = self.entries[0].name

@@ -229,7 +229,8 @@ class TimeCourses:
         """Return the grid of each entry. A formula without series has all steps of the others."""
         operands = [self._operands[entry.name] for entry in subject.entries]
         grids = [self._runs.grid(names) for names in operands if names]
-        common_grid = np.unique(np.concatenate(grids)) if grids else self._runs.grid(self._used[:1])
+        grids = grids or [self._runs.grid([name]) for name in self._used]  # those of other panels
+        common_grid = np.unique(np.concatenate(grids))
         return [
             self._runs.grid(names) if names and not self._is_stacked else common_grid
             for names in operands
@@ -287,6 +288,11 @@ class TimeCourses:
         )
         sizes = np.array([size for course in courses for size in course.sizes])
         on_marks = self._on_marks(has_intervals=has_intervals)
+        on_runs = runs_per_point(sizes)
+        if subject.is_theory:
+            averaged = subject.arrangement.names(subject.arrangement.averaged)
+            on_marks = f"mean over {averaged}" if subject.is_pooled.any() else ""
+            on_runs = "computed from the settings"
         extra_notes = dict.fromkeys(note for course in courses for note in course.notes)
         conditions = {CARRIED: not self._runs.is_carried.isdisjoint(used), THINNED: is_thinned}
         extra_notes |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
@@ -308,9 +314,7 @@ class TimeCourses:
             subject.entries,
             Axis("share", least=0, most=1) if is_stacked else y_axis,
             subject.heading,
-            subject.all_notes(
-                [on_marks, subject.on_apart("curve"), runs_per_point(sizes)], *extra_notes
-            ),
+            subject.all_notes([on_marks, subject.on_apart("curve"), on_runs], *extra_notes),
             number_axis(across, rows["place"].to_numpy(float), is_log="x" in subject.log),
             shows_intervals=has_intervals,
             clock=self._clock,

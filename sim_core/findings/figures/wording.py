@@ -87,7 +87,7 @@ def values_axis(subject: Subject, values: Values, *, is_log: bool) -> Axis:
             if outcome is not None and outcome.detail:
                 title = words.title_of_result(outcome.metric, with_unit=False)
                 detail_of = title or metric_label(names[0], meaning).title
-    statistic = STATISTICS.get(subject.estimate.estimator or "", "")
+    statistic = "" if subject.is_theory else STATISTICS.get(subject.estimate.estimator or "", "")
     if detail_of:
         detail_of = statistic + detail_of
     else:

@@ -20,7 +20,7 @@ from matplotlib.collections import LineCollection
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
-from matplotlib.transforms import Bbox
+from matplotlib.transforms import Bbox, ScaledTranslation, Transform
 
 from quorumlab.sim_core.findings.plotting.lettering import characters_in, lettered
 from quorumlab.sim_core.findings.plotting.looks import FILLED, NEUTRAL, Look, Looks
@@ -74,15 +74,20 @@ def add_legend(
     if is_of_figure:
         legend = figure.legend(handles, labels, loc="outside upper center", **options)
     else:
-        top = max((text.get_window_extent().y1 for text in panels[0].texts), default=0)
-        above = (
-            1.15
-            if panels[0].get_title()
-            else max(1.0, (top - panels[0].bbox.y0) / panels[0].bbox.height)
-        )
-        place = {"loc": "lower center", "bbox_to_anchor": (0.5, above), "borderaxespad": 0.2}
-        legend = panels[0].legend(handles, labels, **place, **options)
+        options |= {"loc": "lower center", "bbox_to_anchor": (0.5, 1), "borderaxespad": 0.2}
+        legend = panels[0].legend(handles, labels, bbox_transform=_above(panels[0]), **options)
     return float(legend.get_window_extent().height / figure.dpi)
+
+
+def _above(axes: Axes) -> Transform:
+    """Return a panel's coordinates, shifted past its heading and its other words by a fixed length.
+
+    A share of the panel's height would be too little once the layout has made the panel lower.
+    """
+    words = [text for text in (axes.title, *axes.texts) if text.get_text()]
+    top = max((text.get_window_extent().y1 for text in words), default=0)
+    inches = max(0, top - axes.bbox.y1) / axes.figure.dpi
+    return axes.transAxes + ScaledTranslation(0, inches, axes.figure.dpi_scale_trans)
 
 
 def _n_columns(entries: Sequence[Look], room: int) -> int:

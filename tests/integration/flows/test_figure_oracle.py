@@ -35,6 +35,10 @@ FIGURES = {
     1015: (4,),
     1019: (1, 6),
     7007: (1,),
+    7102: (6,),
+    7104: (6,),
+    7112: (11,),
+    7124: (5,),
 }
 """The numbers of the figures of each seed. Number 0 is the default figure."""
 

@@ -71,6 +71,8 @@ def lay_out(all_cells, description, *, averages_parts=False):
     if is_by_parts:
         unbalanced = tuple(name for name in unbalanced if name not in replaced)
         unbalanced += ("part",) if has_choice and not averages_parts else ()
+    if description.form == "scatter" and _is_along_a_line(cells, colour + facet, unbalanced, free):
+        unbalanced = ()
     if description.form not in ("heatmap", "phases", "shares"):
         return Layout(cells, colour + unbalanced, facet, n_left_out, "", False, has_choice)
     # One factor may settle another, so that fewer facets would be enough.
@@ -82,6 +84,14 @@ def lay_out(all_cells, description, *, averages_parts=False):
     )
     reason = "" if _fits(cells, facet + unbalanced) else f"{unbalanced} need too many panels"
     return Layout(cells, colour, facet + unbalanced, n_left_out, reason, not can_fit, has_choice)
+
+
+def _is_along_a_line(cells, shown, unbalanced, free):
+    """Return whether the dots of a colour differ only in one number, which then needs no colour."""
+    if len(unbalanced) != 1 or any(isinstance(cell.values[unbalanced[0]], str) for cell in cells):
+        return False
+    dots = grouped(cells, shown + unbalanced).values()
+    return not any(_varies(same, name) for same in dots for name in free)
 
 
 def _varies(cells, name):

@@ -1,6 +1,7 @@
 """The marks that a curve must have in its panel, and those that it may have."""
 
 import math
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -44,7 +45,7 @@ def claims_intervals(panel):
     """
     has_bands = any(mark.kind in ("band", "range") for mark in panel.marks)
     notes = panel.notes if has_bands else panel.notes.replace(BANDS_KEY, "")
-    return "95 %" in notes and "intervals are about" not in notes
+    return "95 %" in notes and not re.search("intervals (are about|reach up to)", notes)
 
 
 def _at(x, y):
