@@ -57,6 +57,10 @@ def _what(tables: Sequence[FigureTable]) -> str:
 def _quantities(table: FigureTable) -> str:
     axis = table.x_axis if table.kind == "ecdf" else table.y_axis
     assert axis is not None
+    theories = [entry.label for entry in table.entries if entry.is_theory]
+    results = [entry.label for entry in table.entries if not entry.is_theory]
+    if theories and len(results) == 1 and axis.is_titled and results[0] in axis.name:
+        return _joined([axis.name, *theories])  # the axis is named after the result
     if table.quantities and axis.is_titled and table.kind != "phases":
         return f"{axis.name}, for {table.quantities},"
     return table.quantities or axis.full_name

@@ -39,6 +39,7 @@ FIGURES = {
     7104: (6,),
     7112: (11,),
     7124: (5,),
+    7224: (9,),
 }
 """The numbers of the figures of each seed. Number 0 is the default figure."""
 

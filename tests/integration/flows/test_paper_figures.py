@@ -260,6 +260,12 @@ def test_heading_that_is_added_later_stands_above_the_legend():
     assert heading.get_window_extent().y1 <= figure.bbox.y1
 
 
+def test_caption_names_a_result_beside_its_theory_once():
+    fields = "--x", "rate", "--y", "wait", "--y", "6 * rate", "--where", "doctors=1"
+    done = call("plot", "s", *fields, "--titles", "wait: Wait (min)", "-o", "theory.svg")
+    assert "caption: Wait (min) and 6 * rate against Arrivals λ." in done.out
+
+
 def test_plot_takes_the_same_fields():
     fields = ("--x", "rate", "--y", "wait", "--color", "doctors", "--estimator", "sd")
     done = call(

@@ -39,6 +39,8 @@ class Glossary:
                 text = text.replace(title, name)
                 without_unit = re.sub(r" \([^()]*\)$", "", title)  # a ratio has none
                 text = text.replace(f"{without_unit}, relative to", f"{name}, relative to")
+                if role == "entry" and key in self._description.y and text == without_unit:
+                    text = name  # the axis has the unit
         return text
 
     def _name_of(self, key, role):
