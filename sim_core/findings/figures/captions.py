@@ -59,7 +59,7 @@ def _quantities(table: FigureTable) -> str:
     assert axis is not None
     theories = [entry.label for entry in table.entries if entry.is_theory]
     results = [entry.label for entry in table.entries if not entry.is_theory]
-    if theories and len(results) == 1 and axis.is_titled and results[0] in axis.name:
+    if theories and len(results) == 1 and axis.is_titled and f" {results[0]} " in f" {axis.name} ":
         return _joined([axis.name, *theories])  # the axis is named after the result
     if table.quantities and axis.is_titled and table.kind != "phases":
         return f"{axis.name}, for {table.quantities},"

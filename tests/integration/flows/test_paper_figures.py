@@ -261,9 +261,13 @@ def test_heading_that_is_added_later_stands_above_the_legend():
 
 
 def test_caption_names_a_result_beside_its_theory_once():
-    fields = "--x", "rate", "--y", "wait", "--y", "6 * rate", "--where", "doctors=1"
+    fields = "--x", "rate", "--y", "wait", "--y", "6 * cfg.rate", "--where", "doctors=1"
     done = call("plot", "s", *fields, "--titles", "wait: Wait (min)", "-o", "theory.svg")
-    assert "caption: Wait (min) and 6 * rate against Arrivals λ." in done.out
+    assert "caption: Wait (min) and 6 * cfg.rate against Arrivals λ." in done.out
+    done = call(
+        "plot", "s", *fields, "--titles", "wait: n", "--titles", "y: Minutes", "-o", "n.svg"
+    )
+    assert "caption: Minutes, for n and 6 * cfg.rate, against" in done.out
 
 
 def test_plot_takes_the_same_fields():
