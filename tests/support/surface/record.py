@@ -1,8 +1,8 @@
-"""Describe what users' programs can rely on. To record a release, run this in its checkout:
+"""Record the names that the manual shows, which users' programs can rely on. At a release, run:
 
-    .venv/bin/python PATH/TO/record.py > PATH/TO/COMMIT.yaml
+    .venv/bin/python tests/support/surface/record.py > tests/support/surface/names.yaml
 
-The tests describe today's code with the same functions, so this file imports nothing of `tests`.
+The tests describe today's code with the same functions, and look for each recorded name.
 """
 
 import inspect
@@ -31,7 +31,8 @@ EXPERIMENT = (
     "output.plots=false",
 )
 PROGRAM = Path(sys.executable).with_name("quorumlab")
-OURS = r"(?:quorumlab|sim_core|flows)\b[\w.]*"
+HEADING = "# Written by record.py. Remove a name only with an upgrade step in the changelog."
+OURS = r"quorumlab\b[\w.]*"
 NOT_FIELDS = re.compile(r"(operations|issues|packages|versions|files|settings|config|\]\.point)$")
 """Mappings whose keys are data."""
 
@@ -69,14 +70,16 @@ def overrides(root):
     return found
 
 
+def manual(root):
+    """Return the text of the pages for users of today's product."""
+    others = {"contributors", "decisions", "releases"}
+    pages = [page for page in root.glob("docs/**/*.md") if page.parent.name not in others]
+    return "\n".join(page.read_text() for page in (root / "README.md", *pages))
+
+
 def taught_names(root):
-    """Return the Python names that the package exports, and those that the manual and the example plug-in use."""
-    files = [
-        root / "README.md",
-        *root.glob("docs/**/*.md"),
-        *root.glob("tests/**/quorumlab_example/*.py"),
-    ]
-    text = "\n".join(file.read_text() for file in files if "decisions" not in file.parts)
+    """Return the Python names that the package exports, and those that the manual uses."""
+    text = manual(root)
     names = set(re.findall(rf"^::: ({OURS})", text, re.MULTILINE))
     names |= set(re.findall(rf"`({OURS}\.[A-Z][a-z]\w+)`", text))
     for module, listed in re.findall(rf"^ *from ({OURS}) import (\([^)]*|.*)", text, re.MULTILINE):
@@ -170,6 +173,28 @@ def fields(file):
     return walk(json.loads(file.read_text()), "") if file.suffix == ".json" else []
 
 
+def shown(surface, root):
+    """Return the part of `surface` whose words all occur in the manual."""
+    words = set(re.findall(r"\w+", manual(root))) | {"__init__", "argument"}
+    taught = taught_names(root)
+
+    def is_shown(item):
+        name = item.partition("=")[0].removeprefix("quorumlab_")  # of a Prometheus metric
+        return words.issuperset(re.findall(r"[A-Za-z_]\w*", name))
+
+    def is_kept(part, name):
+        return name in taught if part == "names" else part == "strings" or is_shown(name)
+
+    return {
+        part: {
+            name: list(filter(is_shown, items))
+            for name, items in entries.items()
+            if is_kept(part, name)
+        }
+        for part, entries in surface.items()
+    }
+
+
 def record(root):
     def call(*arguments):
         subprocess.run([PROGRAM, *arguments], check=True, stdout=sys.stderr)
@@ -186,5 +211,6 @@ def record(root):
 
 
 if __name__ == "__main__":
-    print("# Recorded from the release by record.py. Never edit it.")
-    print(yaml.safe_dump(record(Path.cwd()), default_flow_style=None, width=120), end="")
+    names = shown(record(Path.cwd()), Path.cwd())
+    print(HEADING)
+    print(yaml.safe_dump(names, default_flow_style=None, width=120), end="")

@@ -1,6 +1,6 @@
-"""Look for the names that the manuals of releases teach in MLflow and Prefect.
+"""Look for the names that the manual teaches in MLflow and Prefect.
 
-They are in `COMMIT/services.yaml`, by scene. A test that has run a scene's experiment asks here what
+They are in `services.yaml`, by scene. A test that has run a scene's experiment asks here what
 is lost. Further tags, metrics, files, tasks and artifacts are welcome. Further runs in a search are
 not, since they would be new rows in a user's table.
 """
@@ -20,9 +20,7 @@ if TYPE_CHECKING:
     from mlflow import MlflowClient
     from mlflow.entities import Run
 
-RECORDS = [
-    yaml.safe_load(file.read_text()) for file in Path(__file__).parent.glob("*/services.yaml")
-]
+RECORD = yaml.safe_load(Path(__file__).with_suffix(".yaml").read_text())
 POOL = "quorumlab"
 TASKS_SECONDS = 30
 """Prefect's server records task runs in the background."""
@@ -39,8 +37,7 @@ def lost_in_mlflow(client: MlflowClient, scene: str) -> list[str]:
     """
     return [
         f"{search['experiment']}, {search['filter']}: {problem}"
-        for searches in _recorded("mlflow", scene)
-        for search in searches
+        for search in RECORD["mlflow"][scene]
         for problem in _lost_in_search(client, search)
     ]
 
@@ -50,7 +47,7 @@ def lost_in_flow_run(post: Post, flow_run_id: str, scene: str) -> list[str]:
     end = time.monotonic() + TASKS_SECONDS
     while True:
         found = _names_of_flow_run(post, flow_run_id)
-        lost = [each for names in _recorded("flow runs", scene) for each in _missing(names, found)]
+        lost = list(_missing(RECORD["flow runs"][scene], found))
         if not any(each.endswith("the tasks") for each in lost) or time.monotonic() > end:
             return lost
         time.sleep(0.5)
@@ -68,16 +65,9 @@ def lost_in_deployments(post: Post, scene: str) -> list[str]:
     }
     return [
         f"{name}: {problem}"
-        for deployments in _recorded("deployments", scene)
-        for name, names in deployments.items()
+        for name, names in RECORD["deployments"][scene].items()
         for problem in (_missing(names, today[name]) if name in today else ["no such deployment"])
     ]
-
-
-def _recorded(part: str, scene: str) -> list[Any]:
-    found = [record[part][scene] for record in RECORDS if scene in record.get(part, {})]
-    assert found, f"no release has the scene {scene!r} under {part!r}"
-    return found
 
 
 def _missing(wanted: dict[str, Any], found: dict[str, Iterable[str]]) -> Iterator[str]:

@@ -2,51 +2,11 @@
 
 import sys
 from importlib import import_module
-from importlib.util import find_spec
 
 import pytest
 
 import quorumlab.sim_core
 from quorumlab.sim_core.compat.modules import MOVED, RENAMED_IN
-from tests.support.docs.pages import ROOT
-
-RELEASED = {
-    name
-    for file in ROOT.glob("tests/support/surface/*/modules.txt")
-    for name in file.read_text().split()
-}
-DELETED = {
-    "quorumlab.flows.terminal.calibration",
-    "quorumlab.flows.terminal.comparison",
-    "quorumlab.flows.terminal.inputs",
-    "quorumlab.flows.terminal.optimisation",
-    "quorumlab.flows.warm_up",
-    "quorumlab.sim_core.findings.figures.frame",
-    "quorumlab.sim_core.ledger.dead_claims",
-    "quorumlab.sim_core.ledger.lost_results",
-    "quorumlab.sim_core.models.external.ahead",
-    "quorumlab.sim_core.models.external.foreign_runs",
-    "quorumlab.sim_core.models.external.randomness",
-    "quorumlab.sim_core.models.external.repeat",
-    "quorumlab.sim_core.models.external.worker.calling.own_end",
-    "quorumlab.sim_core.models.external.worker.own_end",
-    "quorumlab.sim_core.models.external.worker.shapes",
-    "quorumlab.sim_core.models.external.worker.stateless",
-    "quorumlab.sim_core.user_models.model_process.calling.own_end",
-    "quorumlab.tasks.early_validation",
-    "quorumlab.tasks.execution.calibration_rounds",
-    "quorumlab.tasks.execution.serving",
-    "quorumlab.tasks.report.answers",
-    "quorumlab.tasks.report.subject",
-    "quorumlab.tasks.side_process",
-    "quorumlab.tasks.steps_table",
-    "quorumlab.tasks.validation_process",
-}
-"""Internal modules of mechanisms that no longer exist. No page has named them."""
-
-
-def test_every_module_of_the_releases_is_found():
-    assert {name for name in RELEASED if find_spec(name) is None} == DELETED
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from tests.support.commands.inline import call, heads, own_environment, run_inline
 from tests.support.docs.pages import ROOT
 
-RELEASED = runpy.run_path(str(ROOT / "tests/support/surface/9c10224/random_walk.py"))
+RELEASED = runpy.run_path(str(ROOT / "tests/support/wide_random_walk.py"))
 WALKS = ("model=random_walk", "experiment.name=e", "experiment.replicates=2", "checkpoint.every=3")
 QUICK = ("executor=inline", "orchestrator=none", "tracking=off", "output.plots=false")
 CALLED = [

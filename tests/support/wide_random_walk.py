@@ -1,4 +1,4 @@
-"""A model: one random walk per run."""
+"""A plug-in model that inherits every optional method from one class: one random walk per run."""
 
 from typing import ClassVar, Literal
 
@@ -37,7 +37,7 @@ class RandomWalk(Model):
     def version(self):
         return "1"  # change this when results change
 
-    def start(self, settings, replicates, options):
+    def start(self, settings, replicates, _options):
         return Walks(settings, replicates)
 
 

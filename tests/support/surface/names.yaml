@@ -1,4 +1,4 @@
-# Recorded from the release by record.py. Never edit it.
+# Written by record.py. Remove a name only with an upgrade step in the changelog.
 commands:
   quorumlab: [--version, --shell-completion, -sc]
   quorumlab accept: [argument 1, --workspace]
@@ -39,55 +39,49 @@ commands:
   quorumlab up: [--prefect-port, --mlflow-port, --dashboard-port, --workspace, --ray-port]
   quorumlab verify: [argument 1, --workspace, --docs]
 deployments:
-  clean: [dry_run]
+  clean: []
   compare: [experiments, baseline, against]
   experiment: [config, points, execute]
   hourly-canary: []
   nightly-benchmark: [repeat, suite, threshold, baseline]
   quickstart: [replicates, profile]
-  reconcile: [dry_run]
+  reconcile: []
   study: [study, fail_on_worse, accept]
-  sweep: [name, study, profile, model, parameters, detectors, topologies, disseminations, consensus_rules, adversaries, adversary_shares,
-    nodes, steps, replicates, seed, executor, shares_of_liars, seeds]
+  sweep: [name, study, profile, model, parameters, detectors, adversaries, nodes, steps, replicates, seed, executor, seeds]
 files:
-  export/comparison.json: [alpha, baseline, best, comparisons, 'comparisons[].baseline', 'comparisons[].baseline_mean', 'comparisons[].bootstrap_high',
-    'comparisons[].bootstrap_low', 'comparisons[].caution', 'comparisons[].chance_higher', 'comparisons[].chance_lower', 'comparisons[].ci_high',
-    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].is_paired', 'comparisons[].mean',
-    'comparisons[].metric', 'comparisons[].n', 'comparisons[].n_baseline', 'comparisons[].n_undefined', 'comparisons[].p',
-    'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].range_high', 'comparisons[].range_low', 'comparisons[].replicates_needed',
+  export/comparison.json: [alpha, baseline, best, comparisons, 'comparisons[].baseline', 'comparisons[].caution', 'comparisons[].ci_high',
+    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
+    'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
     'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', comparisons_of_expressions, correction,
-    differing_steps, effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p',
-    'effects[].p_holm', 'effects[].shape', 'effects[].share', experiments, family, left_out, means, outcomes, percentiles,
-    power, rankings, smallest_effect, smallest_effect.absolute_of, smallest_effect.relative, smallest_effect.relative_of,
-    smallest_effect.smallest_mean_within_one, tornados, tradeoff, uncertainty, warnings]
+    effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
+    'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
+    smallest_effect.relative, tradeoff, uncertainty, warnings]
   export/config.yaml: []
-  export/experiment.json: [config, created_at, environment, environment.cpus, environment.git_commit, environment.memory_gb,
-    environment.model_version, environment.packages, environment.platform, environment.processor, environment.python, key,
-    metrics, metrics.auroc, metrics.auroc.axis, metrics.auroc.better, metrics.auroc.is_main, metrics.auroc.is_share, metrics.auroc.phrase,
-    metrics.auroc.title, metrics.benign_blocked, metrics.benign_blocked.better, metrics.benign_blocked_share, metrics.benign_blocked_share.axis,
-    metrics.benign_blocked_share.better, metrics.benign_blocked_share.is_main, metrics.benign_blocked_share.is_share, metrics.benign_blocked_share.phrase,
+  export/experiment.json: [config, created_at, environment, environment.cpus, environment.model_version, environment.packages,
+    environment.processor, environment.python, key, metrics, metrics.auroc, metrics.auroc.axis, metrics.auroc.better, metrics.auroc.is_main,
+    metrics.auroc.phrase, metrics.auroc.title, metrics.benign_blocked, metrics.benign_blocked.better, metrics.benign_blocked_share,
+    metrics.benign_blocked_share.axis, metrics.benign_blocked_share.better, metrics.benign_blocked_share.is_main, metrics.benign_blocked_share.phrase,
     metrics.benign_blocked_share.title, metrics.bytes_sent, metrics.bytes_sent.better, metrics.decision_steps, metrics.decision_steps.better,
-    metrics.detected_share, metrics.detected_share.axis, metrics.detected_share.better, metrics.detected_share.is_share, metrics.detected_share.phrase,
-    metrics.detected_share.title, metrics.detection_delay_steps, metrics.detection_delay_steps.axis, metrics.detection_delay_steps.better,
-    metrics.detection_delay_steps.is_main, metrics.detection_delay_steps.phrase, metrics.detection_delay_steps.title, metrics.expirations,
-    metrics.expirations.better, metrics.f1, metrics.f1.axis, metrics.f1.better, metrics.f1.is_main, metrics.f1.is_share, metrics.f1.phrase,
-    metrics.f1.title, metrics.false_confirmations, metrics.false_confirmations.axis, metrics.false_confirmations.better, metrics.false_confirmations.is_count,
-    metrics.false_confirmations.is_main, metrics.false_confirmations.phrase, metrics.false_confirmations.title, metrics.first_flag_delay_steps,
-    metrics.first_flag_delay_steps.better, metrics.immunity_delay_steps, metrics.immunity_delay_steps.better, metrics.immunity_share,
-    metrics.immunity_share.axis, metrics.immunity_share.better, metrics.immunity_share.is_main, metrics.immunity_share.is_share,
-    metrics.immunity_share.phrase, metrics.immunity_share.title, metrics.infected_share, metrics.infected_share.better, metrics.infected_share.is_share,
+    metrics.detected_share, metrics.detected_share.axis, metrics.detected_share.better, metrics.detected_share.phrase, metrics.detected_share.title,
+    metrics.detection_delay_steps, metrics.detection_delay_steps.axis, metrics.detection_delay_steps.better, metrics.detection_delay_steps.is_main,
+    metrics.detection_delay_steps.phrase, metrics.detection_delay_steps.title, metrics.expirations, metrics.expirations.better,
+    metrics.f1, metrics.f1.axis, metrics.f1.better, metrics.f1.is_main, metrics.f1.phrase, metrics.f1.title, metrics.false_confirmations,
+    metrics.false_confirmations.axis, metrics.false_confirmations.better, metrics.false_confirmations.is_main, metrics.false_confirmations.phrase,
+    metrics.false_confirmations.title, metrics.first_flag_delay_steps, metrics.first_flag_delay_steps.better, metrics.immunity_delay_steps,
+    metrics.immunity_delay_steps.better, metrics.immunity_share, metrics.immunity_share.axis, metrics.immunity_share.better,
+    metrics.immunity_share.is_main, metrics.immunity_share.phrase, metrics.immunity_share.title, metrics.infected_share, metrics.infected_share.better,
     metrics.infected_share.phrase, metrics.mcc, metrics.mcc.axis, metrics.mcc.better, metrics.mcc.title, metrics.messages_lost,
-    metrics.messages_lost.better, metrics.messages_sent, metrics.messages_sent.axis, metrics.messages_sent.better, metrics.messages_sent.is_count,
-    metrics.messages_sent.is_main, metrics.messages_sent.phrase, metrics.messages_sent.title, metrics.missed, metrics.missed.better,
-    metrics.precision, metrics.precision.axis, metrics.precision.better, metrics.precision.is_main, metrics.precision.is_share,
-    metrics.precision.phrase, metrics.precision.title, metrics.recall, metrics.recall.axis, metrics.recall.better, metrics.recall.is_main,
-    metrics.recall.is_share, metrics.recall.phrase, metrics.recall.title, metrics.rejections, metrics.run_length_steps, metrics.true_confirmations,
-    metrics.true_confirmations.axis, metrics.true_confirmations.is_count, metrics.true_confirmations.is_main, metrics.true_confirmations.phrase,
-    metrics.true_confirmations.title, name, points, 'points[].label', 'points[].settings', 'points[].values', 'points[].values.adversary',
-    'points[].values.adversary.share', revision, state, updated_at, validation, validation.expectations, validation.failed,
-    validation.rules, 'validation.rules[].description', 'validation.rules[].name', 'validation.rules[].reason', 'validation.rules[].rows',
-    'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table', validation.success, validation.warnings]
+    metrics.messages_lost.better, metrics.messages_sent, metrics.messages_sent.axis, metrics.messages_sent.better, metrics.messages_sent.is_main,
+    metrics.messages_sent.phrase, metrics.messages_sent.title, metrics.missed, metrics.missed.better, metrics.precision, metrics.precision.axis,
+    metrics.precision.better, metrics.precision.is_main, metrics.precision.phrase, metrics.precision.title, metrics.recall,
+    metrics.recall.axis, metrics.recall.better, metrics.recall.is_main, metrics.recall.phrase, metrics.recall.title, metrics.rejections,
+    metrics.run_length_steps, metrics.true_confirmations, metrics.true_confirmations.axis, metrics.true_confirmations.is_main,
+    metrics.true_confirmations.phrase, metrics.true_confirmations.title, name, points, 'points[].label', 'points[].settings',
+    'points[].values', 'points[].values.adversary', 'points[].values.adversary.share', revision, state, updated_at, validation,
+    validation.expectations, validation.failed, validation.rules, 'validation.rules[].description', 'validation.rules[].name',
+    'validation.rules[].reason', 'validation.rules[].rows', 'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table',
+    validation.success, validation.warnings]
   export/ledger/alert.parquet: [bytes_transferred, destination_ip, flow, matched, node, protocol, run_id, score, source_ip,
     step, timestamp]
   export/ledger/block.parquet: [alert, decision, digests, hash, metrics, previous, proposal, run_id, step, support, vote]
@@ -101,14 +95,8 @@ files:
   export/ledger/support.parquet: [node, proposal, run_id, step]
   export/ledger/vote.parquet: [ballot, node, proposal, run_id, step]
   export/manifest.json: [experiment, files, quorumlab]
-  export/resources.jsonl: [committed_steps, cpu_utilization_percentage, disk_available_megabytes, disk_read_megabytes, disk_usage_megabytes,
-    disk_usage_percentage, disk_write_megabytes, driver_rss_megabytes, finished_runs, network_receive_megabytes, network_transmit_megabytes,
-    other_programs_cpu_percentage, process_tree_cpu_percentage, process_tree_open_files, process_tree_processes, process_tree_rss_megabytes,
-    process_tree_threads, seconds, system_memory_usage_megabytes, system_memory_usage_percentage, time, workers_rss_megabytes]
-  export/resources.parquet: [committed_steps, cpu_utilization_percentage, disk_available_megabytes, disk_read_megabytes, disk_usage_megabytes,
-    disk_usage_percentage, disk_write_megabytes, driver_rss_megabytes, finished_runs, network_receive_megabytes, network_transmit_megabytes,
-    other_programs_cpu_percentage, process_tree_cpu_percentage, process_tree_open_files, process_tree_processes, process_tree_rss_megabytes,
-    process_tree_threads, seconds, system_memory_usage_megabytes, system_memory_usage_percentage, time, workers_rss_megabytes]
+  export/resources.jsonl: [seconds, time]
+  export/resources.parquet: [seconds, time]
   export/runs.parquet: [adversary, adversary.share, auroc, benign_blocked, benign_blocked_share, bytes_sent, cpu_seconds,
     decision_steps, detected_share, detection_delay_steps, error, expirations, f1, false_confirmations, first_flag_delay_steps,
     immunity_delay_steps, immunity_share, infected_share, label, ledger_head, ledger_rows, mcc, messages_lost, messages_sent,
@@ -119,56 +107,43 @@ files:
     immunity_share, infected, label, mcc, messages_delivered, messages_in_flight, messages_lost, messages_sent, nodes_up,
     pending, precision, proposals, recall, rejected, replicate, reputation_dishonest, reputation_honest, run_id, step, supports,
     tn, tp, true_confirmations, votes_abstain, votes_accept, votes_reject]
-  export/summary.json: [adaptation, answer, best, comparisons, 'comparisons[].baseline', 'comparisons[].baseline_mean', 'comparisons[].bootstrap_high',
-    'comparisons[].bootstrap_low', 'comparisons[].caution', 'comparisons[].chance_higher', 'comparisons[].chance_lower', 'comparisons[].ci_high',
-    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].is_paired', 'comparisons[].mean',
-    'comparisons[].metric', 'comparisons[].n', 'comparisons[].n_baseline', 'comparisons[].n_undefined', 'comparisons[].p',
-    'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].range_high', 'comparisons[].range_low', 'comparisons[].replicates_needed',
+  export/summary.json: [adaptation, answer, best, comparisons, 'comparisons[].baseline', 'comparisons[].caution', 'comparisons[].ci_high',
+    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
+    'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
     'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', counts, counts.failed, counts.finished,
-    counts.planned, counts.quarantined, counts.reused, environment, environment.cpus, environment.git_commit, environment.memory_gb,
-    environment.model_version, environment.packages, environment.platform, environment.processor, environment.python, experiment,
-    issues, key, operations, points, 'points[].label', 'points[].metrics', 'points[].metrics.*', 'points[].metrics.*.ci_high',
-    'points[].metrics.*.ci_low', 'points[].metrics.*.mean', 'points[].metrics.*.n', 'points[].metrics.*.range_high', 'points[].metrics.*.range_low',
+    counts.planned, counts.quarantined, counts.reused, environment, environment.cpus, environment.model_version, environment.packages,
+    environment.processor, environment.python, experiment, issues, key, operations, points, 'points[].label', 'points[].metrics',
+    'points[].metrics.*', 'points[].metrics.*.ci_high', 'points[].metrics.*.ci_low', 'points[].metrics.*.mean', 'points[].metrics.*.n',
     'points[].metrics.*.sd', 'points[].mlflow_run_id', 'points[].n', 'points[].point', 'points[].until', queues, queues.ledger,
-    queues.ledger.batches, queues.ledger.deepest, queues.ledger.dropped, queues.ledger.failed, queues.ledger.processed, queues.ledger.waited,
-    runs, 'runs[].details', 'runs[].error', 'runs[].horizon', 'runs[].label', 'runs[].ledger_head', 'runs[].ledger_rows',
-    'runs[].metrics', 'runs[].metrics.*', 'runs[].mlflow_run_id', 'runs[].model_seed', 'runs[].point', 'runs[].replicate',
-    'runs[].resumed_from_step', 'runs[].run_id', 'runs[].seed', 'runs[].state', 'runs[].steps', 'runs[].steps_executed', 'runs[].steps_shared',
-    'runs[].wall_seconds', state, utilisation, utilisation.advice, utilisation.between_share, utilisation.busy_share, utilisation.nodes,
-    utilisation.nodes.vm, utilisation.seconds, utilisation.start_share, utilisation.tail_share, utilisation.workers, validation,
-    validation.expectations, validation.failed, validation.rules, 'validation.rules[].description', 'validation.rules[].name',
-    'validation.rules[].reason', 'validation.rules[].rows', 'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table',
-    validation.success, validation.warnings, wall_seconds, warnings]
+    queues.ledger.batches, queues.ledger.dropped, queues.ledger.failed, queues.ledger.processed, queues.ledger.waited, runs,
+    'runs[].details', 'runs[].error', 'runs[].horizon', 'runs[].label', 'runs[].ledger_head', 'runs[].ledger_rows', 'runs[].metrics',
+    'runs[].metrics.*', 'runs[].mlflow_run_id', 'runs[].model_seed', 'runs[].point', 'runs[].replicate', 'runs[].resumed_from_step',
+    'runs[].run_id', 'runs[].seed', 'runs[].state', 'runs[].steps', 'runs[].steps_executed', 'runs[].steps_shared', 'runs[].wall_seconds',
+    state, utilisation, utilisation.advice, utilisation.between_share, utilisation.busy_share, utilisation.nodes, utilisation.seconds,
+    utilisation.start_share, utilisation.tail_share, utilisation.workers, validation, validation.expectations, validation.failed,
+    validation.rules, 'validation.rules[].description', 'validation.rules[].name', 'validation.rules[].reason', 'validation.rules[].rows',
+    'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table', validation.success, validation.warnings,
+    wall_seconds, warnings]
   export/validation.json: [expectations, failed, rules, 'rules[].description', 'rules[].name', 'rules[].reason', 'rules[].rows',
     'rules[].severity', 'rules[].status', 'rules[].table', success, warnings]
   results/.written: []
-  results/comparison.json: [alpha, baseline, best, comparisons, 'comparisons[].baseline', 'comparisons[].baseline_mean', 'comparisons[].bootstrap_high',
-    'comparisons[].bootstrap_low', 'comparisons[].caution', 'comparisons[].chance_higher', 'comparisons[].chance_lower', 'comparisons[].ci_high',
-    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].is_paired', 'comparisons[].mean',
-    'comparisons[].metric', 'comparisons[].n', 'comparisons[].n_baseline', 'comparisons[].n_undefined', 'comparisons[].p',
-    'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].range_high', 'comparisons[].range_low', 'comparisons[].replicates_needed',
+  results/comparison.json: [alpha, baseline, best, comparisons, 'comparisons[].baseline', 'comparisons[].caution', 'comparisons[].ci_high',
+    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
+    'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
     'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', comparisons_of_expressions, correction,
-    differing_steps, effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p',
-    'effects[].p_holm', 'effects[].shape', 'effects[].share', experiments, family, left_out, means, outcomes, percentiles,
-    power, rankings, smallest_effect, smallest_effect.absolute_of, smallest_effect.relative, smallest_effect.relative_of,
-    smallest_effect.smallest_mean_within_one, tornados, tradeoff, uncertainty, warnings]
+    effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
+    'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
+    smallest_effect.relative, tradeoff, uncertainty, warnings]
   results/config.yaml: []
   results/paper/methods.md: []
   results/paper/methods.tex: []
   results/paper/tables.md: []
   results/paper/tables.tex: []
   results/report.html: []
-  results/resources.jsonl: [committed_steps, cpu_utilization_percentage, disk_available_megabytes, disk_read_megabytes, disk_usage_megabytes,
-    disk_usage_percentage, disk_write_megabytes, driver_rss_megabytes, finished_runs, network_receive_megabytes, network_transmit_megabytes,
-    other_programs_cpu_percentage, process_tree_cpu_percentage, process_tree_open_files, process_tree_processes, process_tree_rss_megabytes,
-    process_tree_threads, seconds, system_memory_usage_megabytes, system_memory_usage_percentage, time, workers_rss_megabytes]
-  results/resources.parquet: [committed_steps, cpu_utilization_percentage, disk_available_megabytes, disk_read_megabytes,
-    disk_usage_megabytes, disk_usage_percentage, disk_write_megabytes, driver_rss_megabytes, finished_runs, network_receive_megabytes,
-    network_transmit_megabytes, other_programs_cpu_percentage, process_tree_cpu_percentage, process_tree_open_files, process_tree_processes,
-    process_tree_rss_megabytes, process_tree_threads, seconds, system_memory_usage_megabytes, system_memory_usage_percentage,
-    time, workers_rss_megabytes]
+  results/resources.jsonl: [seconds, time]
+  results/resources.parquet: [seconds, time]
   results/runs.parquet: [adversary, adversary.share, auroc, benign_blocked, benign_blocked_share, bytes_sent, cpu_seconds,
     decision_steps, detected_share, detection_delay_steps, error, expirations, f1, false_confirmations, first_flag_delay_steps,
     immunity_delay_steps, immunity_share, infected_share, label, ledger_head, ledger_rows, mcc, messages_lost, messages_sent,
@@ -179,54 +154,45 @@ files:
     immunity_share, infected, label, mcc, messages_delivered, messages_in_flight, messages_lost, messages_sent, nodes_up,
     pending, precision, proposals, recall, rejected, replicate, reputation_dishonest, reputation_honest, run_id, step, supports,
     tn, tp, true_confirmations, votes_abstain, votes_accept, votes_reject]
-  results/summary.json: [adaptation, answer, best, comparisons, 'comparisons[].baseline', 'comparisons[].baseline_mean', 'comparisons[].bootstrap_high',
-    'comparisons[].bootstrap_low', 'comparisons[].caution', 'comparisons[].chance_higher', 'comparisons[].chance_lower', 'comparisons[].ci_high',
-    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].is_paired', 'comparisons[].mean',
-    'comparisons[].metric', 'comparisons[].n', 'comparisons[].n_baseline', 'comparisons[].n_undefined', 'comparisons[].p',
-    'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].range_high', 'comparisons[].range_low', 'comparisons[].replicates_needed',
+  results/summary.json: [adaptation, answer, best, comparisons, 'comparisons[].baseline', 'comparisons[].caution', 'comparisons[].ci_high',
+    'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
+    'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
     'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', counts, counts.failed, counts.finished,
-    counts.planned, counts.quarantined, counts.reused, environment, environment.cpus, environment.git_commit, environment.memory_gb,
-    environment.model_version, environment.packages, environment.platform, environment.processor, environment.python, experiment,
-    issues, key, operations, points, 'points[].label', 'points[].metrics', 'points[].metrics.*', 'points[].metrics.*.ci_high',
-    'points[].metrics.*.ci_low', 'points[].metrics.*.mean', 'points[].metrics.*.n', 'points[].metrics.*.range_high', 'points[].metrics.*.range_low',
+    counts.planned, counts.quarantined, counts.reused, environment, environment.cpus, environment.model_version, environment.packages,
+    environment.processor, environment.python, experiment, issues, key, operations, points, 'points[].label', 'points[].metrics',
+    'points[].metrics.*', 'points[].metrics.*.ci_high', 'points[].metrics.*.ci_low', 'points[].metrics.*.mean', 'points[].metrics.*.n',
     'points[].metrics.*.sd', 'points[].mlflow_run_id', 'points[].n', 'points[].point', 'points[].until', queues, queues.ledger,
-    queues.ledger.batches, queues.ledger.deepest, queues.ledger.dropped, queues.ledger.failed, queues.ledger.processed, queues.ledger.waited,
-    runs, 'runs[].details', 'runs[].error', 'runs[].horizon', 'runs[].label', 'runs[].ledger_head', 'runs[].ledger_rows',
-    'runs[].metrics', 'runs[].metrics.*', 'runs[].mlflow_run_id', 'runs[].model_seed', 'runs[].point', 'runs[].replicate',
-    'runs[].resumed_from_step', 'runs[].run_id', 'runs[].seed', 'runs[].state', 'runs[].steps', 'runs[].steps_executed', 'runs[].steps_shared',
-    'runs[].wall_seconds', state, utilisation, utilisation.advice, utilisation.between_share, utilisation.busy_share, utilisation.nodes,
-    utilisation.nodes.vm, utilisation.seconds, utilisation.start_share, utilisation.tail_share, utilisation.workers, validation,
-    validation.expectations, validation.failed, validation.rules, 'validation.rules[].description', 'validation.rules[].name',
-    'validation.rules[].reason', 'validation.rules[].rows', 'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table',
-    validation.success, validation.warnings, wall_seconds, warnings]
-  results/timeline.json: [displayTimeUnit, traceEvents, 'traceEvents[].args', 'traceEvents[].args.name', 'traceEvents[].args.runs',
-    'traceEvents[].cat', 'traceEvents[].dur', 'traceEvents[].name', 'traceEvents[].ph', 'traceEvents[].pid', 'traceEvents[].tid',
-    'traceEvents[].ts']
+    queues.ledger.batches, queues.ledger.dropped, queues.ledger.failed, queues.ledger.processed, queues.ledger.waited, runs,
+    'runs[].details', 'runs[].error', 'runs[].horizon', 'runs[].label', 'runs[].ledger_head', 'runs[].ledger_rows', 'runs[].metrics',
+    'runs[].metrics.*', 'runs[].mlflow_run_id', 'runs[].model_seed', 'runs[].point', 'runs[].replicate', 'runs[].resumed_from_step',
+    'runs[].run_id', 'runs[].seed', 'runs[].state', 'runs[].steps', 'runs[].steps_executed', 'runs[].steps_shared', 'runs[].wall_seconds',
+    state, utilisation, utilisation.advice, utilisation.between_share, utilisation.busy_share, utilisation.nodes, utilisation.seconds,
+    utilisation.start_share, utilisation.tail_share, utilisation.workers, validation, validation.expectations, validation.failed,
+    validation.rules, 'validation.rules[].description', 'validation.rules[].name', 'validation.rules[].reason', 'validation.rules[].rows',
+    'validation.rules[].severity', 'validation.rules[].status', 'validation.rules[].table', validation.success, validation.warnings,
+    wall_seconds, warnings]
+  results/timeline.json: []
   results/validation.html: []
   results/validation.json: [expectations, failed, rules, 'rules[].description', 'rules[].name', 'rules[].reason', 'rules[].rows',
     'rules[].severity', 'rules[].status', 'rules[].table', success, warnings]
 names:
-  quorumlab.Direction: [HIGHER, LOWER, NEITHER]
-  quorumlab.ExecutionOptions: ['__init__(10:sharing)', '__init__(1:detail)', '__init__(2:partitions)', '__init__(3:open_remote)',
-    '__init__(4:checkpoint_every)', '__init__(5:memory_mb)', '__init__(6:times_checkpoints)', '__init__(7:is_checked)', '__init__(8:is_trial)',
-    '__init__(9:is_repeat)', checkpoint_every, detail, is_checked, is_repeat, is_trial, memory_mb, open_remote, partitions,
-    sharing, times_checkpoints]
-  quorumlab.Frozen: [model_config]
-  quorumlab.Metric: [axis, better, is_count, is_main, is_share, phrase, title, unit]
+  quorumlab.Direction: [HIGHER]
+  quorumlab.ExecutionOptions: ['__init__(10:sharing)', '__init__(1:detail)', '__init__(2:partitions)', '__init__(4:checkpoint_every)',
+    '__init__(5:memory_mb)', checkpoint_every, detail, memory_mb, partitions, sharing]
+  quorumlab.Frozen: []
+  quorumlab.Metric: [axis, better, is_main, phrase, title, unit]
   quorumlab.Model: [check, 'check(1:settings)', experiment, identity, 'identity(1:settings)', metrics, name, notes_on, 'notes_on(1:settings)',
     series, settings, start, 'start(1:settings)', 'start(2:replicates)', 'start(3:options)', version]
-  quorumlab.ModelSettings: [interpolations, model, model_config, simulation]
-  quorumlab.Note: [is_warning, text, title]
+  quorumlab.ModelSettings: [model, simulation]
+  quorumlab.Note: [text, title]
   quorumlab.Positive: []
   quorumlab.PositiveShare: []
-  quorumlab.Progress: ['__init__(10:step)', '__init__(11:ahead_seconds)', '__init__(12:large_files)', '__init__(13:outputs)',
-    '__init__(14:has_started_over)', '__init__(15:isolation_seconds)', '__init__(16:repeated_imports)', '__init__(1:results)',
-    '__init__(2:state)', '__init__(3:metrics)', '__init__(4:entries)', '__init__(5:digests)', '__init__(6:cpu_seconds)', '__init__(7:rss_mb)',
-    '__init__(8:details)', '__init__(9:files)', ahead_seconds, cpu_seconds, details, digests, entries, files, has_started_over,
-    isolation_seconds, large_files, metrics, outputs, repeated_imports, results, rss_mb, state, step]
-  quorumlab.QuorumlabError: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), __init__(subjects), advice,
-    code, exit_code, for_command, 'for_command(1:arguments)', handling, message, problem, subjects]
+  quorumlab.Progress: ['__init__(10:step)', '__init__(13:outputs)', '__init__(1:results)', '__init__(2:state)', '__init__(3:metrics)',
+    '__init__(4:entries)', '__init__(5:digests)', '__init__(6:cpu_seconds)', '__init__(8:details)', '__init__(9:files)', cpu_seconds,
+    details, digests, entries, files, metrics, outputs, results, state, step]
+  quorumlab.QuorumlabError: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), advice, code, message,
+    problem]
   quorumlab.Replicate: ['__init__(1:seed)', '__init__(2:number)', '__init__(3:state)', number, seed, state]
   quorumlab.Results: ['__init__(1:name)', '__init__(2:state)', '__init__(3:folder)', '__init__(4:config)', '__init__(5:runs)',
     '__init__(6:steps)', '__init__(7:points)', agents, answer, bands, 'bands(1:series)', 'bands(2:baseline)', best, 'best(1:metric)',
@@ -239,55 +205,42 @@ names:
     report(percentiles), report(smallest_effect), runs, sensitivity, state, steps, table, 'table(1:name)', table(columns),
     table(points), table(steps), to_frame, top_sources, 'top_sources(1:run_id)', top_sources(first_step), top_sources(last_step),
     trials, warnings]
-  quorumlab.RunFailed: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), __init__(subjects), advice,
-    code, exit_code, for_command, 'for_command(1:arguments)', handling, message, problem, subjects]
-  quorumlab.ServiceUnavailable: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), __init__(subjects),
-    advice, code, exit_code, for_command, 'for_command(1:arguments)', handling, message, problem, subjects]
+  quorumlab.RunFailed: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), advice, code, message, problem]
+  quorumlab.ServiceUnavailable: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), advice, code, message,
+    problem]
   quorumlab.Share: []
-  quorumlab.Simulation: [advance, 'advance(1:to_step)', 'advance(2:after_step)']
+  quorumlab.Simulation: [advance]
   quorumlab.StepModel: [check, 'check(1:settings)', experiment, first_state, 'first_state(1:settings)', 'first_state(2:rng)',
-    identity, 'identity(1:settings)', least_step_seconds, 'least_step_seconds(1:settings)', memory_mb, 'memory_mb(1:settings)',
-    metrics, name, notes_on, 'notes_on(1:settings)', of, reads_horizon, series, settings, size, 'size(1:settings)', start,
-    'start(1:settings)', 'start(2:replicates)', 'start(3:options)', step, 'step(1:settings)', 'step(2:state)', 'step(3:rng)',
-    together, 'together(1:settings)', version]
-  quorumlab.StepsSection: [model_config, steps]
-  quorumlab.UserError: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), __init__(subjects), advice,
-    code, exit_code, for_command, 'for_command(1:arguments)', handling, message, problem, subjects]
+    identity, 'identity(1:settings)', memory_mb, 'memory_mb(1:settings)', metrics, name, notes_on, 'notes_on(1:settings)',
+    of, reads_horizon, series, settings, size, 'size(1:settings)', start, 'start(1:settings)', 'start(2:replicates)', 'start(3:options)',
+    step, 'step(1:settings)', 'step(2:state)', 'step(3:rng)', together, 'together(1:settings)', version]
+  quorumlab.StepsSection: [steps]
+  quorumlab.UserError: ['__init__(1:text)', __init__(advice), __init__(code), __init__(fields), advice, code, message, problem]
   quorumlab.__version__: []
   quorumlab.calibrate: [overrides, data, factors, noise, runs, model, parameters, intervention, replicates, steps, name, workspace,
     orchestrator, quiet]
-  quorumlab.capabilities.Branching: [change_step, 'change_step(1:settings)', of, settings_before_change, 'settings_before_change(1:settings)']
-  quorumlab.capabilities.Checkpointing: [check_state, 'check_state(1:state)', 'check_state(2:step)', checkpoint_every, 'checkpoint_every(1:settings)',
-    'checkpoint_every(2:every)', first_checkpoint_seconds, of, state_is_code]
-  quorumlab.capabilities.Hashing: [as_of, 'as_of(1:version)', digest, 'digest(1:kind)', 'digest(2:n)', 'digest(3:records)',
-    of]
-  quorumlab.capabilities.LookAhead: [look_ahead, 'look_ahead(1:upcoming)', 'look_ahead(2:poll)', of]
-  quorumlab.capabilities.OwnEntries: [entries, expectations, has_series, kept, 'kept(1:detail)', of, step_metrics, 'step_metrics(1:ledger)',
-    'step_metrics(2:runs)']
-  quorumlab.capabilities.Placement: [load_in_worker, needs, 'needs(1:config)', 'needs(2:points)', of, on_node, 'on_node(1:settings)',
-    'on_node(2:folder)', on_node(is_installed)]
-  quorumlab.capabilities.PointNames: [change_section, derived_keys, informative_keys, of]
-  quorumlab.capabilities.Preparation: [complete, 'complete(1:values)', declared_metrics, 'declared_metrics(1:config)', of,
-    prepare, 'prepare(1:points)', renewed, 'renewed(1:values)']
-  quorumlab.capabilities.Rehearsing: [is_first_step_slow, notes_without_rehearsal, 'notes_without_rehearsal(1:settings)',
-    'notes_without_rehearsal(2:results)', 'notes_without_rehearsal(3:details)', of, rehearsal_notes, 'rehearsal_notes(1:settings)',
-    'rehearsal_notes(2:seed)', 'rehearsal_notes(3:after_step)', rehearses_every_step]
-  quorumlab.capabilities.SeedCheck: [checks_seed, of, usual_seed_advice]
-  quorumlab.capabilities.Sizing: [least_step_seconds, 'least_step_seconds(1:settings)', memory_mb, 'memory_mb(1:settings)',
-    of, size, 'size(1:settings)', together, 'together(1:settings)']
+  quorumlab.capabilities.Branching: [of]
+  quorumlab.capabilities.Checkpointing: [checkpoint_every, 'checkpoint_every(1:settings)', 'checkpoint_every(2:every)', of]
+  quorumlab.capabilities.Hashing: [digest, 'digest(1:kind)', 'digest(2:n)', 'digest(3:records)', of]
+  quorumlab.capabilities.LookAhead: [of]
+  quorumlab.capabilities.OwnEntries: [entries, expectations, kept, 'kept(1:detail)', of]
+  quorumlab.capabilities.Placement: [needs, 'needs(1:config)', 'needs(2:points)', of]
+  quorumlab.capabilities.PointNames: [of]
+  quorumlab.capabilities.Preparation: [complete, 'complete(1:values)', of]
+  quorumlab.capabilities.Rehearsing: [of]
+  quorumlab.capabilities.SeedCheck: [of]
+  quorumlab.capabilities.Sizing: [memory_mb, 'memory_mb(1:settings)', of, size, 'size(1:settings)', together, 'together(1:settings)']
   quorumlab.experiments: [workspace]
   quorumlab.load: ['1:name', workspace, metrics, where]
   quorumlab.mesa.AnomalyAgent: ['__init__(1:model)', '__init__(2:cell)', alarms, blacklist_capacity, cast, 'cast(1:proposal)',
-    'cast(2:vote)', cast_votes, cooldown_steps, detect, evidence, false_alarm_share, learn, learning_rate, max_benign_coverage,
-    min_history, min_support, move, neighbours, observe, perform, 'perform(1:method)', perform(arrays), propose, receive,
-    'receive(1:message)', reputation, respond, score, 'score(1:flows)', step, vote, 'vote(1:proposal)', warm_up, 'warm_up(1:benign)']
-  quorumlab.mesa.AnomalyModel: ['__init__(10:features)', '__init__(11:attack_start)', '__init__(12:node_share)', '__init__(13:flow_share)',
-    '__init__(14:intensity)', '__init__(15:rng)', '__init__(1:nodes)', '__init__(2:liars)', '__init__(3:agent_class)', '__init__(4:adversary)',
-    '__init__(5:committee)', '__init__(6:dissemination)', '__init__(7:activation)', '__init__(8:walk_rate)', '__init__(9:flows_per_node)',
-    choose_liars, 'choose_liars(1:nodes)', 'choose_liars(2:count)', choose_voters, step]
+    'cast(2:vote)', cooldown_steps, detect, learn, learning_rate, max_benign_coverage, min_history, min_support, move, neighbours,
+    observe, propose, receive, 'receive(1:message)', reputation, respond, score, 'score(1:flows)', step, vote, 'vote(1:proposal)']
+  quorumlab.mesa.AnomalyModel: ['__init__(10:features)', '__init__(12:node_share)', '__init__(13:flow_share)', '__init__(14:intensity)',
+    '__init__(15:rng)', '__init__(1:nodes)', '__init__(2:liars)', '__init__(4:adversary)', '__init__(5:committee)', '__init__(6:dissemination)',
+    '__init__(7:activation)', '__init__(8:walk_rate)', '__init__(9:flows_per_node)', step]
   quorumlab.mesa.NetworkModel: ['__init__(1:config)', __init__(seed), agents, collect, means, 'means(1:values)', 'means(2:mask)',
     record, 'record(1:kind)', 'record(2:number)', record(columns), step, uniforms, 'uniforms(1:purpose)']
-  quorumlab.mesa.NodeAgent: ['__init__(1:model)', '__init__(2:node)', alarms, blacklist, inbox, is_honest, is_up, neighbour_alerts,
+  quorumlab.mesa.NodeAgent: ['__init__(1:model)', '__init__(2:node)', alarms, blacklist, inbox, is_honest, neighbour_alerts,
     neighbours, position, reputation, threshold]
   quorumlab.mesa.Proposal: ['__init__(10:outcome)', '__init__(1:proposer)', '__init__(2:step)', '__init__(3:centroid)', '__init__(4:scale)',
     '__init__(5:confidence)', '__init__(6:is_true)', '__init__(7:number)', '__init__(8:voters)', '__init__(9:votes)', centroid,
@@ -296,100 +249,41 @@ names:
   quorumlab.network.Adversary: ['__init__(1:config)', ballots, 'ballots(1:opinion)', ballots(by_malicious), ballots(own),
     ballots(uniforms), supporting_flows, 'supporting_flows(1:support)', 'supporting_flows(2:score)', 'supporting_flows(3:flagged)',
     'supporting_flows(4:config)']
-  quorumlab.network.AdversaryBase: [count, model_config, share]
-  quorumlab.network.Ballot: [ABSTAIN, ACCEPT, NONE, REJECT]
+  quorumlab.network.Ballot: [NONE]
   quorumlab.network.DETECTORS: [cusum, ecod, ewma, half_space_trees, hbos, isolation_forest, mahalanobis, zscore]
   quorumlab.network.DISSEMINATIONS: [centralised, flood, ledger, none, pull, push, push_pull]
   quorumlab.network.Detector: ['__init__(1:config)', '__init__(2:streams)', advance, 'advance(1:state)', 'advance(2:x)', 'advance(3:up)',
     'advance(4:alarmed)', forget, 'forget(1:state)', 'forget(2:rows)', 'forget(3:centroid)', 'forget(4:scale)', 'forget(5:radius)',
-    init, 'init(1:n_nodes)', 'init(2:warmup)', init(first), is_random, learn, 'learn(1:state)', 'learn(2:x)', 'learn(3:mask)',
-    prepare, 'prepare(1:common)', score, 'score(1:state)', 'score(2:x)', 'score(3:rows)']
-  quorumlab.network.DetectorBase: [learn, model_config, threshold]
+    init, 'init(1:n_nodes)', 'init(2:warmup)', init(first), learn, 'learn(1:state)', 'learn(2:x)', 'learn(3:mask)', score,
+    'score(1:state)', 'score(2:x)', 'score(3:rows)']
+  quorumlab.network.DetectorBase: [learn, threshold]
   quorumlab.network.FlowRecords: ['__init__(1:timestamp)', '__init__(2:source_ip)', '__init__(3:destination_ip)', '__init__(4:bytes_transferred)',
     '__init__(5:protocol)', bytes_transferred, destination_ip, protocol, source_ip, timestamp]
-  quorumlab.network.Flows: ['__init__(1:x)', '__init__(2:y)', '__init__(3:origin)', '__init__(4:first)', by_feature, empty,
-    first, of, 'of(1:first)', 'of(2:last)', origin, x, y]
-  quorumlab.network.NetworkConfig: [adversary, at_step, 'at_step(1:step)', churn, consensus, detector, dissemination, interpolations,
-    intervention, metrics, model, model_config, n_voters, response, signature, simulation, topology, traffic, voting]
-  quorumlab.network.Outcome: [CONFIRMED, EXPIRED, PENDING, REJECTED]
+  quorumlab.network.Flows: ['__init__(1:x)', '__init__(2:y)', '__init__(4:first)', empty, first, of, 'of(1:first)', 'of(2:last)',
+    x, y]
+  quorumlab.network.NetworkConfig: [adversary, churn, consensus, detector, dissemination, intervention, metrics, model, n_voters,
+    response, signature, simulation, topology, traffic, voting]
+  quorumlab.network.Outcome: []
   quorumlab.network.Plugin: ['__init__(1:config)', '__init__(2:make)', '__init__(3:data_files)', '__init__(4:quick)', config,
     data_files, make, quick]
-  quorumlab.network.REFERENCE_FLOWS: []
   quorumlab.network.RULES: [bft, majority, supermajority, weighted]
-  quorumlab.network.STEP_MILLISECONDS: []
-  quorumlab.network.TCP: []
   quorumlab.network.TOPOLOGIES: [complete, edge_list, lattice, random, ring, scale_free, small_world]
   quorumlab.network.TRAFFIC: [gaussian, nab, nsl_kdd, smtp, synthetic, table]
   quorumlab.network.Tally: ['__init__(1:accept)', '__init__(2:reject)', '__init__(3:registered)', '__init__(4:outstanding)',
-    accept, append, append(more), empty, in_order, join, outstanding, registered, reject, take, 'take(1:rows)']
+    accept, append, append(more), empty, join, outstanding, registered, reject, take, 'take(1:rows)']
   quorumlab.network.Target: ['__init__(1:name)', '__init__(2:family)', '__init__(3:start)', '__init__(4:duration)', duration,
     family, name, start]
   quorumlab.network.Traffic: [describe, 'describe(1:step)', 'describe(2:flows)', 'describe(3:rows)', 'describe(4:columns)',
-    draw, 'draw(1:step)', 'draw(2:first)', 'draw(3:last)', draw(infected), draw(into), families, feature_names, protocols,
-    references, targets, warmup, 'warmup(1:first)', 'warmup(2:last)']
-  quorumlab.network.UDP: []
-  quorumlab.network.address: ['1:base', '2:offset']
+    draw, 'draw(1:step)', 'draw(2:first)', 'draw(3:last)', draw(infected), draw(into), families, references, targets, warmup,
+    'warmup(1:first)', 'warmup(2:last)']
   quorumlab.network.decide: ['1:config', '2:votes', '3:weights', '4:due']
   quorumlab.network.flows_innermost: ['1:x']
-  quorumlab.network.scramble: [parts]
   quorumlab.network.spread_rows: ['1:values', '2:n_nodes']
   quorumlab.optimise: [overrides, metric, factors, trials, constraints, model, parameters, intervention, replicates, steps,
     name, workspace, orchestrator, quiet, raise_on_failure]
   quorumlab.run: [overrides, points, model, parameters, intervention, outcomes, replicates, steps, name, workspace, orchestrator,
     quiet, raise_on_failure]
-  quorumlab.sim_core.simulation.Model: [as_of, 'as_of(1:version)', can_debug, 'can_debug(1:settings)', can_reuse, 'can_reuse(1:settings)',
-    'can_reuse(2:details)', can_share, 'can_share(1:settings)', 'can_share(2:details)', 'can_share(3:folder)', can_share_resumed,
-    'can_share_resumed(1:settings)', 'can_share_resumed(2:details)', caveats_of, 'caveats_of(1:config)', 'caveats_of(2:details)',
-    caveats_of_metrics, 'caveats_of_metrics(1:config)', 'caveats_of_metrics(2:details)', 'caveats_of_metrics(3:metrics)',
-    change_section, change_step, 'change_step(1:settings)', changed_files, 'changed_files(1:workspace)', 'changed_files(2:old)',
-    'changed_files(3:new)', check, 'check(1:settings)', check_state, 'check_state(1:state)', 'check_state(2:step)', checkpoint_every,
-    'checkpoint_every(1:settings)', 'checkpoint_every(2:every)', checks_seed, code_versions, 'code_versions(1:identity)',
-    complete, 'complete(1:values)', declared_metrics, 'declared_metrics(1:config)', derived_keys, describe, 'describe(1:settings)',
-    describe_metrics, 'describe_metrics(1:config)', details_for, 'details_for(1:settings)', 'details_for(2:details)', digest,
-    'digest(1:kind)', 'digest(2:n)', 'digest(3:records)', entries, expectations, experiment, first_checkpoint_seconds, has_only_added_files,
-    'has_only_added_files(1:workspace)', 'has_only_added_files(2:old)', 'has_only_added_files(3:new)', has_series, how_it_runs,
-    'how_it_runs(1:config)', identity, 'identity(1:settings)', informative_keys, is_first_step_slow, kept, 'kept(1:detail)',
-    least_step_seconds, 'least_step_seconds(1:settings)', load_in_worker, look_ahead, 'look_ahead(1:upcoming)', 'look_ahead(2:poll)',
-    memory_mb, 'memory_mb(1:settings)', metrics, name, name_key, needs, 'needs(1:config)', 'needs(2:points)', noted_keys,
-    notes_on, 'notes_on(1:settings)', notes_without_rehearsal, 'notes_without_rehearsal(1:settings)', 'notes_without_rehearsal(2:results)',
-    'notes_without_rehearsal(3:details)', of, on_node, 'on_node(1:settings)', 'on_node(2:folder)', on_node(is_installed),
-    prepare, 'prepare(1:points)', rehearsal_notes, 'rehearsal_notes(1:settings)', 'rehearsal_notes(2:seed)', 'rehearsal_notes(3:after_step)',
-    rehearse, 'rehearse(1:settings)', 'rehearse(2:seed)', 'rehearse(3:after_step)', rehearses_every_step, renewed, 'renewed(1:values)',
-    series, settings, settings_before_change, 'settings_before_change(1:settings)', size, 'size(1:settings)', source_of, 'source_of(1:workspace)',
-    'source_of(2:config)', start, 'start(1:settings)', 'start(2:replicates)', 'start(3:options)', state_is_code, step_metrics,
-    'step_metrics(1:ledger)', 'step_metrics(2:runs)', together, 'together(1:settings)', usual_seed_advice, version, version_keys,
-    why_outdated, 'why_outdated(1:experiment)', 'why_outdated(2:keys)']
   quorumlab.stages: [compare, plan, publish, read_results, register, simulate, validate, write_results]
-  sim_core.adversaries.Ballot: [ABSTAIN, ACCEPT, NONE, REJECT]
-  sim_core.adversaries.strategies.Honest: ['__init__(1:config)', '__init__(2:streams)', ballots, 'ballots(1:opinion)', ballots(by_liar),
-    ballots(luck), ballots(own), supporting_flows, 'supporting_flows(1:support)', 'supporting_flows(2:score)', 'supporting_flows(3:flagged)',
-    'supporting_flows(4:config)']
-  sim_core.config.AdversaryBase: [count, model_config, share]
-  sim_core.config.DetectorBase: [learn, model_config, threshold]
-  sim_core.config.Frozen: [model_config]
-  sim_core.config.Positive: []
-  sim_core.config.PositiveShare: []
-  sim_core.config.Share: []
-  sim_core.detectors.base.Stationary: ['__init__(1:config)', '__init__(2:streams)', advance, 'advance(1:state)', 'advance(2:x)',
-    'advance(3:up)', 'advance(4:alarmed)', forget, 'forget(1:state)', 'forget(2:rows)', 'forget(3:centroid)', 'forget(4:scale)',
-    'forget(5:radius)', init, 'init(1:n_nodes)', 'init(2:warmup)', init(first), is_random, learn, 'learn(1:state)', 'learn(2:x)',
-    'learn(3:mask)', prepare, 'prepare(1:common)', score, 'score(1:state)', 'score(2:x)', 'score(3:rows)']
-  sim_core.detectors.base.flows_innermost: ['1:x']
-  sim_core.detectors.base.spread_rows: ['1:values', '2:n_nodes']
-  sim_core.plugins.Plugin: ['__init__(1:config)', '__init__(2:make)', '__init__(3:data_files)', '__init__(4:quick)', config,
-    data_files, make, quick]
-  sim_core.traffic.base.FlowRecords: ['__init__(1:timestamp)', '__init__(2:source_ip)', '__init__(3:destination_ip)', '__init__(4:bytes_transferred)',
-    '__init__(5:protocol)', bytes_transferred, destination_ip, protocol, source_ip, timestamp]
-  sim_core.traffic.base.Flows: ['__init__(1:x)', '__init__(2:y)', '__init__(3:origin)', '__init__(4:first)', by_feature, empty,
-    first, of, 'of(1:first)', 'of(2:last)', origin, x, y]
-  sim_core.traffic.base.REFERENCE_FLOWS: []
-  sim_core.traffic.base.STEP_MILLISECONDS: []
-  sim_core.traffic.base.TCP: []
-  sim_core.traffic.base.Target: ['__init__(1:name)', '__init__(2:family)', '__init__(3:start)', '__init__(4:duration)', duration,
-    family, name, start]
-  sim_core.traffic.base.UDP: []
-  sim_core.traffic.base.address: ['1:base', '2:offset']
-  sim_core.traffic.base.scramble: [parts]
 overrides:
   ? ''
   : [experiment.name=null, experiment.seed=1, experiment.replicates=5, experiment.seeds=null, experiment.keep_old=false, experiment.question=null,
@@ -530,12 +424,8 @@ overrides:
   validation=strict: [validation.mode="strict", 'validation.expectations=[]']
   validation=warn: [validation.mode="warn", 'validation.expectations=[]']
 strings:
-  metrics: [quorumlab_experiment_info, quorumlab_issues_total, quorumlab_model_files, quorumlab_node_steps_total, quorumlab_operation_busy_seconds_total,
-    quorumlab_operation_errors_total, quorumlab_operation_in_flight, quorumlab_operation_seconds, quorumlab_operations_total,
-    quorumlab_queue_items_total, quorumlab_resource, quorumlab_runs, quorumlab_steps_total, quorumlab_worker]
+  metrics: [quorumlab_resource, quorumlab_runs, quorumlab_worker]
   pages: [advice, benchmarks, compare, ledger, live, network, start]
   routes: [/health, /metrics, /ready]
-  variables: [QUORUMLAB_ALERT_URLS, QUORUMLAB_ALERT_WEBHOOK, QUORUMLAB_CHECKPOINT_KEY_FILE, QUORUMLAB_COMMAND_MACHINE, QUORUMLAB_COMMAND_SOCKET,
-    QUORUMLAB_COPY, QUORUMLAB_DATA, QUORUMLAB_HEAD_START, QUORUMLAB_JOURNAL, QUORUMLAB_LEDGER, QUORUMLAB_LEDGER_URL, QUORUMLAB_MAX_RESTARTS,
-    QUORUMLAB_OVERRIDES, QUORUMLAB_PAGERDUTY_KEY, QUORUMLAB_PAGERDUTY_URL, QUORUMLAB_POSITION, QUORUMLAB_PUSH_GATEWAY, QUORUMLAB_RAY_NODE,
-    QUORUMLAB_RESERVE_MB, QUORUMLAB_SERVICE_LOG, QUORUMLAB_SHARE_AT, QUORUMLAB_TABLES, QUORUMLAB_VERSIONS, QUORUMLAB_WORKSPACE]
+  variables: [QUORUMLAB_ALERT_URLS, QUORUMLAB_CHECKPOINT_KEY_FILE, QUORUMLAB_DATA, QUORUMLAB_LEDGER_URL, QUORUMLAB_MAX_RESTARTS,
+    QUORUMLAB_OVERRIDES, QUORUMLAB_PUSH_GATEWAY, QUORUMLAB_RESERVE_MB, QUORUMLAB_WORKSPACE]

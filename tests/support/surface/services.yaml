@@ -1,5 +1,5 @@
-# What the manual of 0.5.0 teaches in MLflow and Prefect. Where a page describes a thing without naming
-# it, the name is the one that the release gave. Never change or remove a name. services.py explains the keys.
+# What the manual teaches in MLflow and Prefect. Where a page describes a thing without naming
+# it, the name is the one that the last release gave. services.py explains the keys.
 # Each scene is an experiment of an integration test, so the names of points and metrics are that test's.
 
 mlflow:
@@ -7,6 +7,7 @@ mlflow:
     - experiment: example
       filter: tags.quorumlab.experiment = 'small' AND tags.quorumlab.kind = 'point'
       runs: [loose, strict]
+      parents: [small, small]
       tags: &origin
         - mlflow.source.name
         - mlflow.source.git.commit
@@ -14,9 +15,13 @@ mlflow:
         - quorumlab.model_version
         - quorumlab.uncommitted_changes
         - quorumlab.workspace
-      params: [parameters.boats, parameters.quota, simulation.steps, seed]
+      params: [parameters.boats, parameters.quota, simulation.steps, seed, started]
       metrics: [stock, stock_ci_low, stock_ci_high, steps/stock, steps/stock_ci_low, steps/stock_ci_high]
       files: [replicates.csv]
+    - experiment: example
+      filter: tags.quorumlab.experiment = 'small' AND tags.quorumlab.kind = 'point'
+      runs: [loose, strict]
+      tags: [mlflow.user, quorumlab.code]
     - experiment: example
       filter: tags.quorumlab.experiment = 'small' AND tags.quorumlab.kind = 'experiment'
       runs: [small]
@@ -50,13 +55,20 @@ mlflow:
       filter: tags.quorumlab.experiment = 'shop' AND tags.quorumlab.kind = 'experiment'
       runs: [shop]
       tags: [mlflow.note.content]
+      metrics: [Outcome/rate]
       files: [validation.html, validation.json, expectations]
+    - experiment: model
+      filter: tags.quorumlab.experiment = 'shop' AND run_name = 'days-7'
+      runs: [days-7]
+      params: [code]
+      metrics: [Outcome/rate, Result/rate]
 
   built-in model: # guides/mlflow.md
     - experiment: experiment
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'point'
       runs: [flipper, none]
-      params: [adversary, simulation.nodes]
+      parents: [mine, mine]
+      params: [adversary, simulation.nodes, started]
       metrics: [messages_sent, messages_sent_ci_low, messages_sent_ci_high, steps/messages_sent]
     - experiment: experiment
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'experiment'
@@ -68,8 +80,9 @@ mlflow:
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'live_point' AND status = 'RUNNING'
       runs: [size-1, size-2]
+      parents: [mine, mine]
       params: [parameters.size]
-      metrics: [live/finished, live/failed, live/planned, live/mean/y]
+      metrics: [live/finished, live/failed, live/planned, live/mean/y, Result/y]
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'live_experiment' AND status = 'RUNNING'
       runs: [mine]
@@ -83,6 +96,10 @@ mlflow:
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'point'
       runs: [size-1, size-2]
       metrics: [y, live/finished, live/mean/y]
+    - experiment: live
+      filter: tags.quorumlab.experiment = 'mine'
+      runs: [mine, size-1, size-2]
+      metrics: [Result/y]
 
   stopped: # the same section
     - experiment: live
@@ -119,10 +136,14 @@ flow runs:
 
   form: # tutorial/your-project.md, guides/answers.md
     flow: model
+    labels: [quorumlab.workspace]
+    tasks: [register, simulate, validate, read-results, compare, write-results, publish]
     artifacts: [summary, results, verdicts, best]
 
   night: # guides/services.md
     flow: study
+    labels: [quorumlab.workspace]
+    tasks: [register, simulate, validate, read-results, compare, write-results, publish]
     artifacts: [regression]
 
 deployments:
@@ -139,7 +160,7 @@ deployments:
     reconcile/reconcile: {}
     clean/clean: {}
 
-  no project: # "Deployments" in reference/services.md. ../0f18191e.yaml has all their fields
+  no project: # "Deployments" in reference/services.md. names.yaml has all their fields
     quickstart/quickstart: {}
     sweep/sweep:
       fields: [name, nodes, seeds]

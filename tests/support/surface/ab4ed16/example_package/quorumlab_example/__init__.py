@@ -1,1 +1,0 @@
-"""A detector, an adversary and a traffic source that quorumlab finds by their entry points."""
