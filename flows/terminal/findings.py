@@ -86,8 +86,7 @@ def show_findings(
     with _limited_width(console, SCREEN_WIDTH if glance else console.width):
         heading = for_terminal(f"{title}: {answer.heading}" if title else answer.heading, "bold")
         below = [
-            _format_warning(str(warning), is_note=warning.is_about_speed)
-            for warning in found.warnings
+            _format_warning(str(warning), is_note=warning.is_note) for warning in found.warnings
         ]
         below += [for_terminal(note, "dim") for note in answer.notes]
         statements: Sequence[Statement] = answer.statements

@@ -44,7 +44,6 @@ def _merged(runs: Sequence[RunRecord], number: int, columns: MetricColumns) -> R
     details = {key: value for run in runs for key, value in run.details.items()}
     caveats = Caveats(
         tuple(caveat for run in runs for caveat in run.caveats.of_model),
-        tuple(caveat for run in runs for caveat in run.caveats.of_settings),
         tuple(caveat for run in runs for caveat in run.caveats.of_analysis),
     )
     metrics = columns.add(means)

@@ -31,8 +31,6 @@ class Caveats(NamedTuple):
     """The warnings of a run. The run's `details` hold their messages."""
 
     of_model: tuple[Doubt | str, ...] = ()
-    of_settings: tuple[tuple[str, Doubt | str], ...] = ()
-    """The key of each setting that may have no effect, with the reason."""
     of_analysis: tuple[Doubt, ...] = ()
     """Warnings that the analysis has added. Their messages already cover all runs."""
 
@@ -121,11 +119,11 @@ class RunRecord:
 
     def __post_init__(self) -> None:
         """Move stored warnings to `caveats`, and leave their messages in `details`."""
-        warnings = self.details.get("warnings", ())
-        doubts = self.details.get("doubts", {})
-        if not (warnings or doubts) or any(self.caveats):
+        # Up to 0.8.0, the warnings about settings were stored apart, under `doubts`.
+        warnings = [*self.details.get("warnings", ()), *self.details.get("doubts", {}).values()]
+        if not warnings or any(self.caveats):
             return
-        caveats, messages = _read_warnings(json.dumps([warnings, doubts]))
+        caveats, messages = _read_warnings(json.dumps(warnings))
         object.__setattr__(self, "caveats", caveats)
         object.__setattr__(self, "details", self.details | messages)
 
@@ -147,16 +145,9 @@ _ALL_FIELDS = attrgetter(*(record_field.name for record_field in fields(RunRecor
 
 @lru_cache(maxsize=256)
 def _read_warnings(stored: str) -> tuple[Caveats, dict[str, Any]]:
-    """Parse the JSON of a run's `warnings` and `doubts` into caveats and messages by key."""
-    warnings, doubts = json.loads(stored)
-    of_model = tuple(map(from_stored, warnings))
-    of_settings = tuple((key, from_stored(warning)) for key, warning in doubts.items())
-    messages: dict[str, Any] = {}
-    if warnings:
-        messages["warnings"] = list(map(str, of_model))
-    if doubts:
-        messages["doubts"] = {key: str(warning) for key, warning in of_settings}
-    return Caveats(of_model, of_settings), messages
+    """Parse the JSON of a run's warnings into caveats, and the details that hold their messages."""
+    of_model = tuple(map(from_stored, json.loads(stored)))
+    return Caveats(of_model), {"warnings": list(map(str, of_model))}
 
 
 def part_column(records: Sequence[RunRecord], taken: Container[str]) -> str | None:

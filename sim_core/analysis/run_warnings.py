@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterator, Sequence
 
 from quorumlab.sim_core.analysis.categories import share_outcomes
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
@@ -11,10 +10,8 @@ from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.interventions import intervention_doubts
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.plain_warnings import as_doubts
-from quorumlab.sim_core.errors import as_sentence
-from quorumlab.sim_core.metrics.names import COST, RESOURCES
+from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.model_interface.capabilities import SeedCheck
-from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt, merged
@@ -40,12 +37,6 @@ def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[
     ):
         model_warnings = [warning for warning in model_warnings if warning.code != ONLY_CATEGORIES]
     warnings = [*(warning for warning in model_warnings if warning not in added), *added]
-    setting_warnings = _open_doubts(records)
-    if setting_warnings:
-        *others, last = map(str, merged(as_doubts(setting_warnings.values())))
-        warnings.append(
-            Doubt("no-effect", " ".join([*map(as_sentence, others), last]), (*setting_warnings,))
-        )
     if _vary_without_a_seed(records):
         text = "The model gets no seed, so its runs cannot be repeated"
         warnings.append(Doubt("no-seed", text, advice=_seed_advice(records)))
@@ -129,42 +120,6 @@ def _seed_advice(records: Sequence[RunRecord]) -> str:
     name = records[0].config.get("model")
     usual = (SeedCheck.of(stored_model(name)) if name else SeedCheck).usual_seed_advice
     return next(filter(None, (record.details.get("seed_advice") for record in records)), usual)
-
-
-def _open_doubts(records: Sequence[RunRecord]) -> dict[str, Doubt | str]:
-    """Return the warnings that a setting may have no effect, unless the results show an effect."""
-    doubts = dict(pair for record in records for pair in record.caveats.of_settings)
-    if any(record.details.get("reproducible") is False for record in records):
-        return doubts  # the results of such a model always differ
-    return {key: doubt for key, doubt in doubts.items() if not _has_effect(key, records)}
-
-
-def _has_effect(key: str, records: Sequence[RunRecord]) -> bool:
-    """Return whether runs that differ in nothing but one setting have different results."""
-    other_settings: dict[str, str] = {}
-    first: dict[tuple[str, int, int, int], Metrics] = {}
-    for record in (run for run in records if run.state == State.FINISHED):
-        if record.label not in other_settings:
-            settings = dict(_settings({**record.config, **record.point})).items()
-            others = (item for item in settings if not f"{item[0]}.".startswith(f"{key}."))
-            other_settings[record.label] = repr(sorted(others))
-        group = (other_settings[record.label], *record.pairing, record.horizon)
-        ignored = (*RESOURCES, COST) if record.meanings.has_cost else RESOURCES
-        metrics = {name: value for name, value in record.metrics.items() if name not in ignored}
-        first_metrics = first.setdefault(group, metrics)
-        if any(
-            metrics[name] != first_metrics[name] for name in metrics.keys() & first_metrics.keys()
-        ):
-            return True
-    return False
-
-
-def _settings(nested: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    for name, value in nested.items():
-        if isinstance(value, Mapping):
-            yield from _settings(value, f"{prefix}{name}.")
-        else:
-            yield f"{prefix}{name}", value
 
 
 def are_copies(records: Sequence[RunRecord]) -> bool:

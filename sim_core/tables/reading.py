@@ -81,7 +81,7 @@ def reading_of(cells: Cells, roles: Roles, request: Request) -> Reading:
     else:
         found = table.with_one_row(is_numbered=bool(has_run))
     warnings = table.expect_no_other_setting(found.runs or ()) if found.runs != [] else []
-    return replace(found, warnings=[*found.warnings, *warnings])
+    return replace(found, warnings=warnings)
 
 
 class _Table:
@@ -202,11 +202,18 @@ class _Table:
         if is_numbered:
             steps = [n for n in named(layouts.STEPS, roles.seeds) if shape.varies(n, points)]
             is_repeated = not roles.seeds and not shape.is_key([*points, *roles.runs])
-            doubt = f"{steps[0]} counts steps" if steps else "they belong together"
-            text = f"each row counts as an independent run. If {doubt}, the verdicts are wrong"
+            choices = {
+                "if each row is an independent run": self.request.with_options(points, runs=[ROW])
+            }
+            if is_repeated and self.request.runs:
+                return self.with_several_rows()
             if is_repeated:
-                text = f"some rows of a point have the same {listed(roles.runs)}, but {text}"
-            return Reading(warnings=[text] if steps or is_repeated else [])
+                choices["for the mean of such rows"] = self._command(runs=roles.runs)
+                raise _unclear(f"some rows of a point have the same {listed(roles.runs)}", choices)
+            if steps and not self.request.seeds:
+                choices["if it counts the steps of a run"] = self._command(step=steps[0])
+                raise _unclear(f"{steps[0]} may count steps", choices)
+            return Reading()
         inner = [name for name in self.free if shape.varies(name, points)]
         counters = [n for n in inner if shape.is_key([*points, n]) and self._is_counter(n)]
         groups = [n for n in inner if not shape.is_key([*points, n]) and self._is_group(n)]
@@ -238,12 +245,7 @@ class _Table:
             choices[f"if each {unit} is an independent run"] = self._command(runs=[ROW])
             without = "Name other columns that identify a run with --run or --seed. With one run for each point, nothing can be tested"
             raise _unclear(doubt, choices, without)
-        warnings = [
-            f"each row counts as an independent run. If {name!r} counts the steps of a run, the "
-            f"verdicts are wrong: pass --step {name}"
-            for name in named(layouts.COUNTERS, counters)[:1]
-        ]
-        return Reading(bookkeeping=[*counters, *copies], may_pair=shared, warnings=warnings)
+        return Reading(bookkeeping=[*counters, *copies], may_pair=shared)
 
     def _is_counter(self, name: str) -> bool:
         shape = self.shape
@@ -276,8 +278,7 @@ class _Table:
         if members:
             return f"{members[0]} suggests that the rows are parts of one run, and no column numbers the runs"
         steps = named(layouts.STEPS, inner) or named(layouts.COUNTERS, counters)
-        is_step = steps and (named(layouts.STEPS, steps) or not self.request.points)
-        if is_step and shape.counts(steps[0], points):
+        if steps and shape.counts(steps[0], points):
             return f"{steps[0]} suggests several rows per run, and steps are not replicates"
         if named(layouts.SPREADS, self.cells.names) and named(
             r"(.*[_.])?(ci|sem?)([_.].*)?", inner

@@ -1,5 +1,9 @@
 """Warnings as values. Code reads their fields, and only people read their sentences.
 
+A warning accompanies only right numbers. Where a number could be wrong, quorumlab refuses the command or
+fails the run instead. Most warnings are therefore *notes*: they say what took longer, what is left out,
+or how the model was read. The others limit what may be concluded, as when a fit misses its data.
+
 A thousand runs may give the same warning about different metrics. As sentences, these could only be
 merged by guessing which words are names. A `Doubt` keeps its cause, its wording and its subjects
 apart, so `merged` can make one warning of them: "a is late. Likewise for b, c."
@@ -19,16 +23,32 @@ from quorumlab.sim_core.text.messages import MAX_NAMES, listed
 UNFINISHED = "unfinished"
 """The code of the warning that an experiment has not ended."""
 ABOUT_SPEED = frozenset(
-    ("cannot-resume", "no-checkpoints", "started-over", "warm-up-not-shared", "warm-up-unchecked")
+    (
+        *("cannot-resume", "cannot-save", "no-checkpoints", "started-over"),
+        *("warm-up-differs", "warm-up-not-shared", "warm-up-unchecked"),
+    )
 )
-"""The codes of what costs time, but cannot make a result wrong. Outputs show these as notes."""
-ABOUT_OMISSIONS = frozenset(("from-attributes", "not-kept", "only-agents", "unknown-title"))
-"""The codes of what is left out of the results. What the results do have is right."""
+"""The codes of what only costs time."""
+ABOUT_OMISSIONS = frozenset(
+    (
+        *("cells-not-numbers", "data-set-ended", "from-attributes", "many-numbers", "not-kept"),
+        *("only-agents", "only-categories", "second-recorder", "unknown-title", "units-differ"),
+    )
+)
+"""The codes of what is left out of the results."""
+ABOUT_READING = frozenset(
+    (
+        *("collected-otherwise", "from-variables", "incomplete-sum", "kept-as-text", "last-value"),
+        *("metrics-draw", "not-mentioned", "reporters-failed", "total-skipped"),
+    )
+)
+"""The codes of how a model or a table was read."""
+NOTES = ABOUT_SPEED | ABOUT_OMISSIONS | ABOUT_READING
 
 
 @dataclass(frozen=True)
 class Doubt:
-    """A reason not to trust a result.
+    """A warning or a note beside a result.
 
     >>> print(Doubt("not-kept", "Not kept: {subjects}", ("a", "b"), "Return numbers"))
     Not kept: a, b. Return numbers
@@ -46,17 +66,12 @@ class Doubt:
     """Whether there are further subjects, which were too many to keep."""
 
     @property
-    def is_about_speed(self) -> bool:
-        """Whether it only costs time."""
-        return self.code in ABOUT_SPEED
-
-    @property
-    def is_harmless(self) -> bool:
-        """Whether the numbers that are shown are right in spite of it."""
+    def is_note(self) -> bool:
+        """Whether it changes nothing about what may be concluded."""
         # With subjects, the trial has seen that the numbers are the model's own collection. Without
         # any, the trial has failed, and nothing is known about them.
         is_as_collected = self.code == "collected-early" and bool(self.subjects)
-        return self.is_about_speed or self.code in ABOUT_OMISSIONS or is_as_collected
+        return self.code in NOTES or is_as_collected
 
     def __str__(self) -> str:
         text = self.message

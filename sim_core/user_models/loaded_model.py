@@ -304,7 +304,7 @@ class LoadedModel:
         if id(settings) not in self._calls:
             if len(self._calls) >= MAX_CALLS:
                 self._calls.clear()
-            call = call_of(settings, self.signature(settings), self.description.get("words", []))
+            call = call_of(settings, self.signature(settings))
             # The settings are kept too, so that no other object can get their id.
             self._calls[id(settings)] = settings, call
         return self._calls[id(settings)][1]

@@ -76,6 +76,7 @@ from quorumlab.sim_core.user_models.given_seeds import ExternalSeed
 from quorumlab.sim_core.user_models.intervention import SECTION, completed_section
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import FIRST_CHECKPOINT_SECONDS
+from quorumlab.sim_core.user_models.parameter_checks import expect_usable
 from quorumlab.sim_core.user_models.parameters import given_parameters, missing
 from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.project_versions import ExternalVersions
@@ -312,6 +313,9 @@ class External(
             if set(names) & set(signature.get("of_step", ())):
                 text += f"\n{loaded.description['step_advice']}"
             raise ConfigurationError(text)
+        if binding.is_python or settings.parameter_file:  # other programs declare no types
+            for given in loaded.call(settings).values:
+                expect_usable(given, loaded.description.get("words", ()))
         edited_files(settings, Replicate(0, 0), loaded)
         expect_stepped(settings, loaded)
         expect_fitting(settings, loaded)

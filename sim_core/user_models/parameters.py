@@ -8,9 +8,8 @@ Two sets of values differ on purpose. For `def shop(tills=2, arrivals=1.5, seed=
 - `call_of` gives what the model gets: `{"tills": 3}`. Defaults are not passed back. The model uses
   its own, as it does by hand.
 
-A name that the model does not declare is refused before any run. A model with `**kwargs` accepts every
-name, so a misspelt one would silently have no effect. Such a name gets a doubt if the model's source
-never mentions it.
+A name that the model does not declare is refused before any run. `parameter_checks.py` refuses the
+names and values that the model would accept in silence.
 """
 
 from __future__ import annotations
@@ -24,34 +23,30 @@ from functools import reduce
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.formulas import FOR_ARITHMETIC, is_arithmetic
-from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
+from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.model_process.nested import NUMBER_KEYS, REPLACE, key_text
 from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.parameter_checks import AS_IT_IS, Given, given_values
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.signatures import names_of, nested, paths
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 
 LITERAL = "ast:literal_eval"
-SIMILAR = 0.8
 IN_A_FILE = "If it reads them from a file, set parameter_file=FILE, or templates=[FILE] with {{NAME}} in that file"
 INDEX = re.compile(r"-?[0-9]+")
 WAYS_OUT = {
     "script": f"A script's parameters are its constants. For arguments, use --model 'python FILE --NAME {{NAME}}'. {IN_A_FILE}",
     "command": f"A command takes parameters in braces, as in {{NAME}}. {IN_A_FILE}. For the constants of a Python script, use --model FILE.py",
 }
-TEXT_FOR_FUNCTION = "text-for-function"
 
 
 class Call(NamedTuple):
     """What a model is given, apart from its seeds."""
 
     parameters: Values
-    warnings: list[Doubt]
-    doubts: dict[str, Doubt]
-    """Why a parameter may have no effect, by its key. The results may show that it has."""
+    values: list[Given]
+    """The same parameters one by one, each with its place in the signature."""
 
 
 def given_parameters(given: Any) -> Values:
@@ -189,60 +184,37 @@ def _changed(defaults: Values, values: Values) -> Values:
     return changed
 
 
-def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> Call:
-    """Return what the model is given: only what the user has set, and objects that it needs.
-
-    `words` are those of the model's code, to doubt names that `**kwargs` would swallow.
-    """
+def call_of(settings: ExternalSettings, signature: Values) -> Call:
+    """Return what the model is given: only what the user has set, and objects that it needs."""
     given = _changed(signature.get("parameters", {}), settings.parameters)
     texts = [name for name, maker in settings.classes.items() if takes_text(maker)]
     given |= {name: settings.parameters.get(name) for name in texts}
     needed = signature.get("objects", {}).keys() & set(signature.get("needed", ()))
-    given |= {name: {} for name in (*sorted(needed), *settings.classes) if given.get(name) is None}
-    warnings = []
-    doubts = {}
-    for key, value, owner in _given(given, signature, "parameters."):
-        name = key.rpartition(".")[2]
-        default = owner.get("parameters", {}).get(name)
-        is_text = isinstance(value, str) and name not in texts
-        if is_text and (value == "None" or isinstance(default, bool)):
-            text = f"{{subject}} is the text {value!r}"
-            warnings.append(
-                Doubt("text-for-flag", text, (key,), "Did you mean true, false or null?")
-            )
-        if is_text and value.lstrip("+-") == "inf" and not isinstance(default, str):
-            text = f"{{subject}} is the text {value!r}"
-            advice = (
-                "For the number, write .inf in a YAML file, and inf without quotes in an override"
-            )
-            warnings.append(Doubt("text-for-number", text, (key,), advice))
-        elif is_text and type(default) in (int, float) and value != "None":
-            text = f"{{subject}} is the string {value!r}, but its default is a number"
-            warnings.append(
-                Doubt(
-                    "text-for-number", text, (key,), FOR_ARITHMETIC if is_arithmetic(value) else ""
-                )
-            )
-        if is_text and name in owner.get("callables", ()) and name not in settings.classes:
-            text = f"{key} is the text {{subject}}, but its default is a function or class."
-            advice = _by_name(name, value, owner) if owner is signature else ""
-            warnings.append(Doubt(TEXT_FOR_FUNCTION, text, (repr(value),), advice))
-        doubt = _doubt(name, owner, words)
-        # What `classes` names has its own arguments, which the model's signature does not show.
-        is_for_maker = key.startswith(tuple(f"parameters.{each}." for each in settings.classes))
-        if doubt and not is_for_maker:
-            doubts[key] = Doubt("no-effect", f"{{subject}} may have no effect: {doubt}", (key,))
-    return Call(given, warnings, doubts)
+    given |= {
+        name: {} for name in (*sorted(needed), *makers_of(settings)) if given.get(name) is None
+    }
+    return Call(given, list(given_values(given, signature, settings.classes)))
 
 
-def _by_name(parameter: str, value: str, signature: Values) -> str:
-    """Return the settings that pass a function by its name. It is probably beside the default."""
-    module = signature["callables"][parameter] or "MODULE"
-    place = value if ":" in value else f"{module}:{value}"
-    return (
-        f"To pass one by its name, set classes.{parameter}=pkgutil:resolve_name "
-        f"parameters.{parameter}={place}"
-    )
+def makers_of(settings: ExternalSettings) -> dict[str, str]:
+    """Return the entries of `classes` that build an argument."""
+    return {name: maker for name, maker in settings.classes.items() if maker != AS_IT_IS}
+
+
+def functions_by_name(call: Call) -> Iterator[str]:
+    """Yield advice for each string that stands in place of a function. That is probably beside the default."""
+    for given in call.values:
+        modules = given.owner.get("callables", {})
+        if isinstance(given.value, str) and given.name in modules:
+            text = (
+                f"{given.key} is the string {given.value!r}, but its default is a function or class"
+            )
+            module = modules[given.name] or "MODULE"
+            place = given.value if ":" in given.value else f"{module}:{given.value}"
+            settings = f"classes.{given.name}=pkgutil:resolve_name {given.key}={place}"
+            yield (
+                f"{text}. To pass one by its name, set {settings}" if len(given.path) == 1 else text
+            )
 
 
 def takes_text(maker: str) -> bool:
@@ -274,29 +246,6 @@ def leaves(values: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
             yield from leaves(part, f"{prefix}{key}.")
         else:
             yield f"{prefix}{key}", part
-
-
-def _given(given: Values, signature: Values, prefix: str) -> Iterator[tuple[str, Any, Values]]:
-    """Yield the key and value of each given parameter, and the signature that it belongs to."""
-    for name, value in given.items():
-        yield prefix + name, value, signature
-        if isinstance(value, dict) and (inner := nested(signature, name)):
-            yield from _given(value, inner, f"{prefix}{name}.")
-
-
-def _doubt(name: str, signature: Values, words: list[str]) -> str | None:
-    """Return why a name that the model accepts is probably not meant."""
-    known = names_of(signature)
-    if name in (*known, REPLACE, NUMBER_KEYS, *words) or not name.isidentifier() or not words:
-        return None
-    similar = similar_names(name, known, likeness=SIMILAR)
-    if name[-1].isdigit() and not similar:  # the code may build it, as in f"x{i}"
-        return None
-    similar = similar or similar_names(name, words, likeness=SIMILAR)
-    if similar:
-        return did_you_mean(similar)
-    is_open = signature.get("is_data") or signature.get("has_config")
-    return None if is_open else "the model's code does not mention it."
 
 
 def missing(call: Call, binding: Binding, signature: Values) -> list[str]:

@@ -32,7 +32,7 @@ from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
 from quorumlab.sim_core.user_models.model_process.nested import with_values
 from quorumlab.sim_core.user_models.model_process.protocol import APPLY, Values
-from quorumlab.sim_core.user_models.parameters import LITERAL, with_literals
+from quorumlab.sim_core.user_models.parameters import LITERAL, makers_of, with_literals
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
 
 SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
@@ -120,7 +120,7 @@ def prepared_request(
         "parameters": {
             k: v for k, v in loaded.call(settings).parameters.items() if k not in of_files
         },
-        "classes": settings.classes,
+        "classes": makers_of(settings),
         "seed": model_seed(settings, replicate),
         "seeds": {
             path: seed for path, seed in seeds.items() if path.partition(".")[0] not in of_files

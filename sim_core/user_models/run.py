@@ -46,6 +46,7 @@ from quorumlab.sim_core.model_interface.evidence import (
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.detection.detect import with_binding
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.misread import VERSION
@@ -53,7 +54,8 @@ from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format imp
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.outputs import NOT_KEPT, Collected, RunFolder
-from quorumlab.sim_core.user_models.parameters import TEXT_FOR_FUNCTION
+from quorumlab.sim_core.user_models.parameter_checks import unmentioned
+from quorumlab.sim_core.user_models.parameters import functions_by_name
 from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.user_models.resuming import (
@@ -83,11 +85,6 @@ KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
 MAX_SHOWN_PARAMETERS = 8
 """Of more parameters, an error shows only those that the user has set."""
-UNREAD_EDITS = Doubt(
-    "edits-not-read",
-    "Runs did not read their edited copy of {subjects}, so its parameters had no effect",
-    advice="The model must open it by a relative path.",
-)
 CANNOT_RESUME = Doubt("cannot-resume", "Interrupted runs start over: {subjects}.")
 NO_STEP = Doubt(
     "no-step",
@@ -146,7 +143,9 @@ class ExternalRun(SeparateProcess):
         self._folder = RunFolder(
             self._loaded, naming, self._saved, settings.inputs, is_dry=is_dry or options.is_trial
         )
-        self._warnings: list[Doubt | str] = [*self._call.warnings]
+        words = self._loaded.description.get("words", ())
+        notes = (unmentioned(given, words) for given in self._call.values)
+        self._warnings: list[Doubt | str] = [note for note in notes if note]
         self._warnings += self._binding.doubts or self._binding.warnings
         self._why_started_over = self._saved.why_started_over
         self._saves = not is_dry and self._can_save()
@@ -335,6 +334,12 @@ class ExternalRun(SeparateProcess):
             self._warnings.append(Doubt("started-over", text, (self._why_started_over,)))
         opened = Opened(**done["opened"])
         unread = [] if self._saved.step else self._loaded.checkout.unread_edits(opened.read)
+        if unread:
+            raise ModelFailed(
+                f"the model did not read its copy of {listed(unread)}, which has the run's parameters",
+                advice="Open it by a relative path. If the model does not need it, take it out of "
+                "parameter_file or templates",
+            )
         is_lasting = self._binding.kind == "program" or "holds_files" in done
         collected = self._folder.at_end(opened, is_lasting=is_lasting)
         details: Details = {"seed": self._seed, "used": self._folder.used}
@@ -344,8 +349,6 @@ class ExternalRun(SeparateProcess):
             details["source"] = source
         if (mesa_seed := done.get("mesa_seed")) is not None:
             details["mesa_seed"] = mesa_seed
-        if self._call.doubts:
-            details["doubts"] = {key: each.to_json() for key, each in self._call.doubts.items()}
         if units := done.get("units"):
             details["units"] = {stored_name(name): unit for name, unit in units.items()}
         if categories := done.get("categories"):
@@ -379,8 +382,6 @@ class ExternalRun(SeparateProcess):
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
         if self._loaded.library_check.note is not None:
             warnings.append(self._loaded.library_check.note)
-        if unread:
-            warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))
         if self._loaded.cannot_resume is not None:
             warnings.append(replace(CANNOT_RESUME, subjects=(self._loaded.cannot_resume,)))
             self._warm_up.has_failed(self._loaded.cannot_resume)
@@ -454,7 +455,7 @@ class ExternalRun(SeparateProcess):
         if self._seed >= 2**31 and "Overflow" in error:  # other languages: see flows/experiment.py
             yield "If the seed is too large for the model, set seed_type=int31"
         if "'str' object" in error:
-            yield from (str(each) for each in self._call.warnings if each.code == TEXT_FOR_FUNCTION)
+            yield from functions_by_name(self._call)
         if "'dict' object has no attribute" in error:
             yield "If an argument must be an object, name its class: classes.ARGUMENT=CLASS"
         if "'float' object cannot be interpreted as an integer" in error:

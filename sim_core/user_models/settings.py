@@ -151,7 +151,7 @@ class ExternalSettings(ModelSettings):
     classes: dict[str, str] = Field(default_factory=dict)
     """For each argument that is an object, the class or function that builds the object from nested
     parameters or from a text. Write `NAME` if it is in the model's module, and otherwise
-    `MODULE:NAME`. By default, quorumlab uses the class of the argument's annotation or default
+    `MODULE:NAME`. With `object`, the argument takes any value as it is. By default, quorumlab uses the class of the argument's annotation or default
     value."""
     seed_parameter: str | None = None
     """The parameter that takes the seed, such as `config.run_number`. quorumlab detects the usual

@@ -26,15 +26,17 @@ def findings_in_markdown(
         caption: The words below that chart.
     """
     answer = found.answer
-    first = found.headline if found.warnings else answer.statements
+    warnings = [item for item in found.warnings if not item.is_note][:MAX_WARNINGS]
+    notes = [str(item) for item in found.warnings if item.is_note][:MAX_WARNINGS]
+    first = found.headline if warnings else answer.statements
     parts = [
         title.format(for_markdown(answer.heading)) if answer.statements else "",
         _as_list(first),
-        *(f"**Warning:** {for_markdown(str(item))}" for item in found.warnings[:MAX_WARNINGS]),
+        *(f"**Warning:** {for_markdown(str(item))}" for item in warnings),
         _as_list(item for item in answer.statements if item not in first),
         f"![The answer as a chart]({figure})" if figure else "",
         for_markdown(caption) if figure else "",
-        *map(for_markdown, answer.notes),
+        *map(for_markdown, [*notes, *answer.notes]),
     ]
     return "\n\n".join(filter(None, parts))
 

@@ -110,15 +110,14 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
         data += [each for each in series if each.step is None]
         series = [each for each in series if each.step is not None]
         if times and series:
-            series, notes, doubts = in_periods(series, times, settings)
+            series, notes = in_periods(series, times, settings)
             data += series
             account.notes += notes
-            account.doubts += doubts
     if long:  # as in the file, so that a stored calibration of it is recognised
         places = {id(each): place for found in by_metric.values() for place, each in found}
         data.sort(key=lambda each: places.get(id(each), 0))
     if clock is None and times is not None:
-        account.doubts += _blocks(cells, unused)
+        _expect_one_block(cells, unused)
     return _observed(data, times, cells, unused, account)
 
 
@@ -239,7 +238,7 @@ def _observations(
     """Yield the values of a column with their places. `names` has the metric of each row."""
     others = {kind: _numbers(cells, name) for kind, name in beside.items()}
     values = _numbers(cells, column)
-    account.doubts += _points_among_semicolons(cells, column)
+    _expect_clear_points(cells, column)
     if example := percent_in(cells.frame[column], cells.decimal):
         account.notes.append(f"in {column}, {example}")
         account.in_percent += _in_percent(names, cells, column, example)
@@ -295,25 +294,23 @@ def _in_percent(names: Sequence[str | None], cells: Cells, column: str, example:
     return found
 
 
-def _points_among_semicolons(cells: Cells, column: str) -> list[Doubt]:
-    """Return a warning if each point in a column could mark thousands, in a file that would have decimal commas."""
+def _expect_clear_points(cells: Cells, column: str) -> None:
+    """Refuse a column in which each point could mark thousands, in a file that would have decimal commas."""
     dotted = [cell for cell in cells.frame[column] if "." in cell and is_number(cell)]
-    if cells.usual_decimal != "," or not dotted or decimal_signs(dotted):
-        return []
-    text = f"in {{subjects}}, {dotted[0]} was read with a decimal point, but the point may mark thousands"
-    return [Doubt("thousands", text, (column,), "If it does, save the numbers without it")]
-
-
-def _blocks(cells: Cells, unused: Sequence[str]) -> list[Doubt]:
-    """Return a warning if rows without times seem to be those of several series."""
-    shape = Structure(cells.frame, cells.decimal)
-    return [
-        Doubt(
-            "several-series",
-            "all rows were taken as the steps of one series, although they differ in {subjects}",
-            (name,),
-            f"To fit only some, set {rows_setting({name: [cells.frame[name].iloc[0]]})}",
+    if cells.usual_decimal == "," and dotted and not decimal_signs(dotted):
+        raise ConfigurationError(
+            f"in {column}, the point of {dotted[0]} could mark thousands or decimals",
+            advice=f"Save the numbers as {dotted[0].replace('.', '')} or as {dotted[0]}0",
         )
-        for name in unused
-        if cells.is_category(name) and shape.is_laid_out(name)
-    ][:1]
+
+
+def _expect_one_block(cells: Cells, unused: Sequence[str]) -> None:
+    """Refuse rows without times that seem to be those of several series."""
+    shape = Structure(cells.frame, cells.decimal)
+    for name in unused:
+        if cells.is_category(name) and shape.is_laid_out(name):
+            raise ConfigurationError(
+                f"it has no column with times, and its rows could be one series, or one for each {name}",
+                advice=f"To fit only some, set {rows_setting({name: [cells.frame[name].iloc[0]]})}. "
+                "If they are one series, add a column step",
+            )

@@ -2,11 +2,10 @@
 
 Suppose that the model has daily steps, and a weekly table says 70. As a *level*, 70 is compared with
 the model's value at that one step. As a *total*, it is compared with the sum of seven steps. A wrong
-guess is a sevenfold error, so weekly counts are refused until `calibrate.series` says which they are.
-Of a *running total*, the rises from one value to the next are compared.
+guess is a sevenfold error, so such values are refused until `calibrate.series` says which they are.
 
-Weekly counts usually are totals. Other weekly values only get a warning, because refusing them would
-stop too many commands that were right.
+Of a *running total*, the rises from one value to the next are compared. Taken as independent levels,
+its values would give intervals that are far too narrow. So a series that never falls must say it too.
 """
 
 from __future__ import annotations
@@ -20,9 +19,10 @@ from quorumlab.sim_core.config.calibrate import EVERY_METRIC, CalibrateConfig, O
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.times import Times
 from quorumlab.sim_core.methods.calibration.weights import Array
-from quorumlab.sim_core.text.doubts import Doubt
 
 COUNTS = ("poisson", "negative_binomial")
+FEWEST_RISING = 5
+"""A shorter series may well rise by chance."""
 HEAD_START = 10
 """A first running total holds earlier times if it is so many times what the next rises suggest."""
 COMPARED = {
@@ -34,11 +34,11 @@ COMPARED = {
 
 def in_periods(
     data: Sequence[Observation], times: Times, settings: CalibrateConfig
-) -> tuple[list[Observation], list[str], list[Doubt]]:
-    """Return the observations of one series as `calibrate.series` means them, with notes and warnings.
+) -> tuple[list[Observation], list[str]]:
+    """Return the observations of one series as `calibrate.series` means them, with notes.
 
     Raises:
-        ConfigurationError: counts could be levels or totals, or the values cannot be of that kind.
+        ConfigurationError: the values could be levels or totals, or the values cannot be of that kind.
     """
     metric = data[0].metric
     noises = settings.noise or {}
@@ -46,13 +46,13 @@ def in_periods(
     noise = noises.get(metric, noises.get(EVERY_METRIC))
     if kind in (None, "level"):
         note = ["each value is compared with the model's at that one step"] if times.gap > 1 else []
-        is_count = noise is not None and noise.kind in COUNTS
-        is_share = noise is not None and noise.kind == "binomial"
-        return (
-            list(data),
-            note,
-            [] if kind or is_share else _asked(metric, times, is_count=is_count),
-        )
+        usual = "none" if data[0].sd is None else "normal"
+        noise_kind = usual if noise is None else noise.kind
+        if kind is None and noise_kind != "binomial":
+            _expect_no_periods(metric, times, is_count=noise_kind in COUNTS)
+            if noise_kind != "none":
+                _expect_no_running_total(data)
+        return list(data), note
     if noise is not None and noise.kind == "binomial":
         raise ConfigurationError(
             f"shares cannot be added up, so {metric} needs calibrate.series=level"
@@ -66,20 +66,20 @@ def in_periods(
         for each in data
     ]
     if kind == "total":
-        return found, notes, []
+        return found, notes
     rises = _rises(found, is_rise=kind == "running_total")
     if kind == "running_total_of_steps" and _has_head_start(rises):
         notes.append(
             f"its first value, {rises.pop(0).value:,.10g}, includes earlier periods, and is only "
             "the starting point"
         )
-    return rises, notes, []
+    return rises, notes
 
 
-def _asked(metric: str, times: Times, *, is_count: bool) -> list[Doubt]:
-    """Ask what a series is, if its rows may stand for periods. Counts of a calendar's periods must say it."""
+def _expect_no_periods(metric: str, times: Times, *, is_count: bool) -> None:
+    """Ask what a series is, if its rows may stand for periods."""
     if times.gap == 1 or not (times.period or is_count):
-        return []
+        return
     period = f"a {times.period}" if times.period else f"{times.gap} steps"
     advice = "Set calibrate.series=level or calibrate.series=total"
     if times.period and "since" in times.name:
@@ -87,16 +87,20 @@ def _asked(metric: str, times: Times, *, is_count: bool) -> list[Doubt]:
             f". If one step of the model is a {times.period}, set calibrate.per_step={times.period}"
         )
     question = f"could be the level at one step, or the total of {period}"
-    if times.period and is_count:
-        raise ConfigurationError(f"each value of {metric} {question}", advice=advice)
-    return [
-        Doubt(
-            "level-or-total",
-            f"each value of {{subjects}} {question}, and was taken as a level",
-            (metric,),
-            advice,
+    raise ConfigurationError(f"each value of {metric} {question}", advice=advice)
+
+
+def _expect_no_running_total(data: Sequence[Observation]) -> None:
+    """Ask what a series is, if it never falls."""
+    ordered = sorted(data, key=lambda each: each.step or 0)
+    rises = np.diff([each.value for each in ordered])
+    is_series = len({each.step for each in data}) == len(data) >= FEWEST_RISING
+    if is_series and rises.min() >= 0 and rises.any():
+        raise ConfigurationError(
+            f"{data[0].metric} never falls, so each value could be a separate measurement, or the "
+            "total so far",
+            advice="Set calibrate.series=level or calibrate.series=running_total",
         )
-    ]
 
 
 def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:

@@ -11,7 +11,7 @@ import numpy as np
 from threadpoolctl import threadpool_limits
 
 from quorumlab.sim_core.config.factors import CENTRAL, Factor, values_at
-from quorumlab.sim_core.methods.calibration import data_doubts, doubts
+from quorumlab.sim_core.methods.calibration import doubts
 from quorumlab.sim_core.methods.calibration.findings import (
     Calibration,
     Estimate,
@@ -47,12 +47,9 @@ def calibration_of(
         rows = np.arange(n) % len(predicted)
         predicted = noise.draw(points[rows], predicted[rows], rng)
     most = doubts.MAX_DOUBTS_OF_A_KIND
-    rng_of_totals = np.random.default_rng([fit.seed, 4])
     with threadpool_limits(1):
         warnings = [
             *fit.data.doubts,
-            *data_doubts.other_scale(fit),
-            *(data_doubts.running_totals(fit, noise, rng_of_totals) if noise else ()),
             *(islice(doubts.narrow_noise(fit, noise, rng), most) if noise else ()),
             *(islice(doubts.misfits(fit, predicted), most) if len(predicted) else ()),
             *doubts.few_draws(fit),

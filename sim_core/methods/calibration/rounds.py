@@ -13,6 +13,9 @@ from __future__ import annotations
 
 from collections.abc import Generator, Sequence
 
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
@@ -25,7 +28,7 @@ from quorumlab.sim_core.methods.calibration.stored import (
     stored_fit,
     why_failed,
 )
-from quorumlab.sim_core.methods.calibration.weights import have_values
+from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.runs.run_row import State
 
@@ -78,7 +81,24 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
                 f"all {len(values)} runs of the first round failed; first: "
                 f"{why_failed(records[0], values[0], fit)}. Check the model and calibrate.factors"
             )
+        if number == 1:
+            _expect_same_scale(fit, values[have_values(values)])
         fit.tell(values)
+
+
+def _expect_same_scale(fit: Fit, simulated: Array) -> None:
+    """Refuse data with percent signs if the model's values are like the numbers before the sign."""
+    for metric in fit.data.in_percent:
+        own = [each.metric == metric for each in fit.data.observations]
+        seen = float(np.mean(np.abs(fit.observed[own])))
+        usual = float(np.median(np.abs(simulated[:, own])))
+        if usual > max(1, 10 * seen):
+            raise ConfigurationError(
+                f"{plain(100 * seen)} % of {metric} is read as {plain(seen)}, but under the priors "
+                f"the model reports about {plain(usual)}",
+                key="calibrate.data",
+                advice="Remove the percent signs, and write the values as the model reports them",
+            )
 
 
 def _round(so_far: History, fit: Fit, asked: Batch, title: str) -> Round:

@@ -34,8 +34,8 @@ from .libraries import copy, library_versions
 from .messages import Description, Request, Response
 from .program_lines import Line, read_line, request_line
 from .protocol import MAX_LINE_BYTES, MAX_TEXT_BYTES, Unusable, Values
-from .reading.report import Report
-from .reading.text import OUTPUT_CUT, ResultFile, parse_printed
+from .reading.report import OUTPUT_CUT, Report
+from .reading.text import ResultFile, parse_printed
 from .system.descriptors import filled_pipe, has_unread, is_readable, n_unread
 from .system.shell import as_argument, words_of
 

@@ -5,16 +5,17 @@ not load, an exception in a reporter, and a name that the model reports too. A m
 call cannot be shortened, so the trial is given up after `TRIAL_SECONDS`. The runs then fail with the
 same message if there is a fault.
 
-*During the experiment*, `effects_of_reporters` repeats the run that the check of the seed has chosen,
-once with the reporters and once without. `model_process/trials/reporters.py` says what is compared.
-The check of the seed cannot notice such an effect, because its script calls the reporters too. For
-example, with
+The trial of a model with steps also checks that the reporters only read: `effects_of_reporters` takes
+the steps once with the reporters and once without. *During the experiment*, it does the same with the
+whole run that the check of the seed has chosen, and fails that run. `model_process/trials/reporters.py`
+says what is compared. The check of the seed cannot notice such an effect, because its script calls the
+reporters too. For example, with
 
     def sampled_wealth(model):
         return model.random.choice(model.people).wealth
 
 the two repeats end with different generators. The run is then repeated with each reporter alone, and
-a warning names `sampled_wealth`. It is no error, because the loop by hand gives the same numbers.
+the error names `sampled_wealth`.
 """
 
 from __future__ import annotations
@@ -22,7 +23,6 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
 from functools import partial
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, RunTimeout
@@ -40,12 +40,9 @@ from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
 LOG = logging.getLogger("quorumlab.experiment")
 TRIAL_STEPS = 3
 TRIAL_SECONDS = 10.0
-HAS_EFFECT = Doubt(
-    "reporter-has-effect",
-    "The reporter {subject} draws random numbers or changes the model, so a run without it gives "
-    "different results",
-    advice="Make the reporter read-only: use sorted(items) for items.sort(), and a generator of its own such as "
-    "random.Random(0).",
+READ_ONLY = (
+    "Make it read-only: use sorted(items) for items.sort(), and a generator of its own such as "
+    "random.Random(0)"
 )
 
 
@@ -71,6 +68,9 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
         return None
     try:
         short_run(settings, loaded, "the reporters")
+        if settings.check_seed and binding_of(settings).is_stepwise:
+            request, poll = _trial(settings, loaded, "the reporters")
+            effects_of_reporters(request, lambda asked: [loaded.answer(asked, poll)])
     except ModelFailed as error:
         if str(error).startswith(REPORTERS_KEY):
             return loaded.explained(error)
@@ -84,6 +84,14 @@ def short_run(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> 
     Raises:
         ModelFailed: the model or a reporter has failed, or they take too long.
     """
+    request, poll = _trial(settings, loaded, checked)
+    return list(loaded.answer(request, poll)["found"])
+
+
+def _trial(
+    settings: ExternalSettings, loaded: LoadedModel, checked: str
+) -> tuple[Request, Callable[[], None]]:
+    """Return the request for a few steps, and a function that gives up if they take too long."""
     request = prepared_request(settings, Replicate(1, 0), loaded)
     if binding_of(settings).is_stepwise:
         request["steps"] = min(request["steps"], TRIAL_STEPS)
@@ -101,13 +109,17 @@ def short_run(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> 
             what = f"starting {name_of(settings.program)} once, to check {checked}"
             note_early(what)
 
-    return list(loaded.answer(request, poll)["found"])
+    return request, poll
 
 
 def effects_of_reporters(
     request: Request, ask: Callable[[Request], Iterable[Response]]
 ) -> list[Doubt]:
-    """Return a warning if reporters draw random numbers or change the model in the run of a request."""
+    """Check that the reporters only read in the run of a request. Return a warning if that is not known.
+
+    Raises:
+        ModelFailed: a reporter draws the model's random numbers, or changes it.
+    """
 
     def state_with(names: Sequence[str]) -> Values:
         (response,) = ask(request | {"task": "reporters", "called": names})
@@ -131,7 +143,11 @@ def effects_of_reporters(
 
     names = without["names"]
     culprits = names if len(names) == 1 else list(filter(has_effect_alone, names))
-    return [replace(HAS_EFFECT, subjects=tuple(culprits or [" or ".join(names)]))]
+    which = " and ".join(culprits) or " or ".join(names)
+    raise ModelFailed(
+        f"{REPORTERS_KEY}: calling {which} draws random numbers or changes the model, so the "
+        f"results would not be the model's own. {READ_ONLY}"
+    )
 
 
 def _unchecked(reason: str) -> Doubt:

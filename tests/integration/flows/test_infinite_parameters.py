@@ -173,5 +173,5 @@ def test_what_only_looks_like_such_a_number_is_explained():
     with pytest.raises(UserError, match="limit cannot be nan"):
         run(*QUICK, "parameters.limit=nan", model="m.py:f")
     write({"conf/study/s.yaml": STUDY + "parameters: {limit: inf}"})
-    done = run(*QUICK, "+study=s", model="m.py:any_value", replicates=1, quiet=True)
-    assert any("write .inf in a YAML file" in text for text in done.warnings)
+    with pytest.raises(UserError, match=r"\.inf in a YAML file"):
+        run(*QUICK, "+study=s", model="m.py:any_value", replicates=1, quiet=True)

@@ -160,6 +160,8 @@ def describe(parameters: Parameters, depth: int = 0, above: tuple[int, ...] = ()
         annotated = class_of(each.annotation, EMPTY)
         if annotated in (bool, int, float, str):
             found.setdefault("types", {})[name] = annotated.__name__
+        if _names_strings(each.annotation):
+            found.setdefault("takes_strings", []).append(name)
         options = list(typing.get_args(each.annotation))
         if typing.get_origin(each.annotation) is typing.Literal and is_plain(options):
             found.setdefault("choices", {})[name] = options
@@ -182,6 +184,14 @@ def describe(parameters: Parameters, depth: int = 0, above: tuple[int, ...] = ()
         else:
             found["others"].append(name)
     return found
+
+
+def _names_strings(annotation: Any) -> bool:
+    """Return whether an annotation allows strings, as `bool | Literal["auto"]` does."""
+    parts = typing.get_args(annotation)
+    return (
+        annotation in (str, Any) or isinstance(annotation, str) or any(map(_names_strings, parts))
+    )
 
 
 def _contents(kind: Any, default: Any, above: tuple[int, ...]) -> Values | None:

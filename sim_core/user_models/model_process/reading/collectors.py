@@ -33,7 +33,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from ..generators import state_of
-from ..protocol import Values, doubt
+from ..protocol import Unusable, Values, doubt
 from .collections_log import NOTES, notes_of
 from .mesa_names import hides_own_step, step_is_hidden
 from .report import Report, attribute_of, summarise
@@ -41,9 +41,8 @@ from .report import Report, attribute_of, summarise
 WITHOUT_ATTRIBUTES = frozenset((bool, int, float, str, type(None), list, tuple, dict, set))
 NOT_FIRST = doubt(
     "collected-otherwise",
-    "The reporters of {subject} are read again after each step, but the model collected other "
-    "values than those",
-    advice="To take what it collects, set collect.again=false.",
+    "With collect.again=true, the results are the values at the end of each step, and not those that "
+    "{subject} has collected",
 )
 
 
@@ -188,17 +187,27 @@ class Collector:
         return newest(self.current)
 
     def _expect_to_have_collected_first(self, previous: Any, *, is_declared: bool) -> None:
-        """Warn if a reporter changed before it was collected.
+        """Check that no reporter has changed before it was collected, as the trial had found.
 
-        If the user has asked for the values at the end, warn only of those that are lost.
+        If the user has asked for the values at the end, only those that are lost get a note.
+
+        Raises:
+            Unusable: one has, so the user must say which values count.
         """
         before = numbers_of(previous)
         collected = numbers_of(self.collector)
         if changed := collected.items() - before.items():
             after = numbers_of(self.current)
             count = mesa_count(self.model)
-            if not all(v == after.get(name) and (is_declared or v == count) for name, v in changed):
-                self.report.warn(NOT_FIRST | {"subjects": [self.name]})
+            if all(v == after.get(name) and (is_declared or v == count) for name, v in changed):
+                return
+            if not is_declared:
+                raise Unusable(
+                    f"{self.name} collects first in some steps, and after a change in others. Set "
+                    "collect.again=false for the values that it collects, or collect.again=true "
+                    "for those at the end of each step"
+                )
+            self.report.warn(NOT_FIRST | {"subjects": [self.name]})
 
     def final(self, *, may_read_again: bool) -> Values:
         """Return the values at the end of the run, and keep the collector's tables."""

@@ -24,12 +24,15 @@ from numbers import Integral, Real
 from typing import Any, NamedTuple
 
 from ..messages import Response
-from ..protocol import MAX_LISTED, Unusable, Values, doubt
+from ..protocol import MAX_LISTED, MAX_TEXT_BYTES, Unusable, Values, doubt
 from .categories import StateCounts, count_states, name_of
 from .counters import Counters
 from .units import Quantity, common_factors, in_one_unit, returned_quantity, scaled
 
 MAX_DEPTH = 5
+OUTPUT_CUT = doubt(
+    "output-cut", f"Only the last {MAX_TEXT_BYTES >> 20} MiB of the model's output were read."
+)
 MAX_NESTED = 200
 """Entries of a nested mapping. A larger one is data, not a set of metrics."""
 MAX_SERIES = 1_000_000
@@ -227,18 +230,27 @@ class Report:
         self.counters.at_end.add(name)
 
     def _in_first_unit(self, name: str, number: float) -> float:
-        """Return a step's value in the unit of the earlier steps, which have been sent already."""
+        """Return a step's value in the unit of the earlier steps, which have been sent already.
+
+        Raises:
+            Unusable: its unit does not convert to that one.
+        """
         if not isinstance(number, Quantity):
             return number
         first = self.units[name] = self.units.get(name) or number.unit
         if found := common_factors([number], first):
             return scaled(number, found[number.unit])
-        text = "Steps whose unit does not convert to that of the first have no value: {subjects}."
-        self.warn(doubt("units-of-steps-differ", text, [name]))
-        return math.nan
+        raise Unusable(
+            f"{name} is in {number.unit or 'no unit'} in one step, and in {first} in an earlier one, "
+            "and these do not convert. Let the model report it in one unit"
+        )
 
     def done(self, metrics: Values) -> Response:
-        """Return the last response of a run."""
+        """Return the last response of a run.
+
+        Raises:
+            Unusable: a series comes from printed text whose beginning was not read.
+        """
         kept = [f".{k}." for name, each in self.records.items() for k in (name, *each["columns"])]
         kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
         lost = (name for name in self.dropped if not any(each in f".{name}." for each in kept))
@@ -247,6 +259,11 @@ class Report:
             text = "Not kept, because they are not numbers or too many: {subjects}."
             self.warn(doubt("not-kept", text, dropped))
         if long := [name for name, values in self.series.items() if len(values) > 1]:
+            if OUTPUT_CUT in self.warnings:
+                raise Unusable(
+                    f"the model prints over {MAX_TEXT_BYTES >> 20} MiB, so the series {long[0]} would "
+                    "lack its beginning. Print less, or name the results with collect.patterns or collect.file"
+                )
             text = "The name of a series stands for its last value: {subjects}"
             advice = f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
             self.warn(doubt("last-value", text, long, advice))

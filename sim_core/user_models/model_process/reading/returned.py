@@ -17,7 +17,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
 from ..hooks import is_from
-from ..protocol import NeedsWrapper, Unusable, Values, doubt
+from ..protocol import NeedsWrapper, Unusable, Values
 from .agent_tables import Block, Members, tables_within_limit
 from .attributes import all_attributes, named_attributes
 from .collections_log import clock_of
@@ -119,19 +119,26 @@ def _metrics_method(model: Any) -> Any:
     return passed_on if is_method else attribute_of(model, "metrics")
 
 
+def _is_unstepped(model: Any) -> bool:
+    """Return whether a Mesa model has a clock, and neither that nor a collector shows any progress."""
+    if not is_from(type(model), "mesa"):
+        return False
+    clocks = [(model, "steps"), (model, "time"), (getattr(model, "schedule", None), "steps")]
+    times = [getattr(owner, name) for owner, name in clocks if hasattr(owner, name)]
+    columns = (
+        column for each in collectors_of(model).values() for column in each.model_vars.values()
+    )
+    return bool(times) and not any(times) and all(len(column) < 2 for column in columns)
+
+
 def _held_by(
     model: Any, parameters: Collection[str], report: Report, *, has_reporters: bool
 ) -> Any:
-    if is_from(type(model), "mesa"):
-        clocks = [(model, "steps"), (model, "time"), (getattr(model, "schedule", None), "steps")]
-        if not any(getattr(owner, name, 0) for owner, name in clocks):
-            report.warn(
-                doubt(
-                    "not-stepped",
-                    "The Mesa model has taken no step",
-                    advice="To have it stepped, set simulation.steps, or name its class in --model.",
-                )
-            )
+    if not has_reporters and _is_unstepped(model):
+        raise Unusable(
+            "the Mesa model has taken no step. To have it stepped, set simulation.steps, or name its "
+            "class in --model. To read it as it is, name its results: collect.attributes=[NAME,...]"
+        )
     own = _metrics_method(model)
     if callable(own):
         return own()

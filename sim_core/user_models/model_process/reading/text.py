@@ -35,15 +35,12 @@ from ..protocol import MAX_TEXT_BYTES, PARQUET_SUFFIXES, Unusable, Values, doubt
 from ..system.descriptors import read_at
 from .kept_tables import Table, keep, tables_in
 from .parquet import parquet_columns, parquet_table
-from .report import MAX_NESTED, Report
+from .report import MAX_NESTED, OUTPUT_CUT, Report
 from .tables import IS_NUMBER, blank_separated, csv_columns, csv_table, numbers_in
 from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
 
 Patterns = Optional[Mapping[str, str]]
 """The setting `collect.patterns`."""
-OUTPUT_CUT = doubt(
-    "output-cut", f"Only the last {MAX_TEXT_BYTES >> 20} MiB of the model's output were read."
-)
 MAX_LINE = 1_000
 SEPARATOR = re.compile(r":?=|(?<!\d):|:(?!\d\d)")
 """What stands between a name and its value, unlike the colon in 12:30."""

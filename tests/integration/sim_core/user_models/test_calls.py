@@ -21,7 +21,6 @@ def by_age(risk={1: 0.2, 2: 0.5}): return risk.get(2, 0.0)
 def no_default(risk): return risk.get(2, 0.0)
 def corner(exits=((0, 0), (4, 4))): return (4, 4) in exits
 def mix(shares={"car": 0.5, "bus": 0.5}): return sum(shares.values())
-def typo(infection=0.1, **options): return 100 * infection + options.get("extra", 0)
 def pair(): return 2.0, 0.5
 def nested(): return {"days": 3, "wait": {"mean": 2.0}, "queue": [1, 3, 2], "city": {"Rome"}}
 def named():
@@ -138,10 +137,7 @@ def test_series_are_kept_and_what_is_dropped_is_named(project):
     assert "mean(queue)" in warnings_of(found)
 
 
-def test_name_that_kwargs_would_swallow_gets_a_warning(project):
-    (doubt,) = project.run("m.py:typo", "parameters.infecton=0.9").details["doubts"].values()
-    assert "did you mean infection?" in doubt["message"]
-    assert "doubts" not in project.run("m.py:typo", "parameters.extra=1").details
+def test_misspelt_name_of_a_nested_object_is_refused(project):
     with pytest.raises(ConfigurationError, match="did you mean beds"):
         project.run("m.py:one_run", "parameters.scenario.bed=2")
 

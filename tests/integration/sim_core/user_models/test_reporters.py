@@ -9,7 +9,7 @@ import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.registered import refuse_untrusted
-from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
+from quorumlab.sim_core.errors import QuorumlabError, ConfigurationError, ModelFailed
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.pool import loaded_model_of
@@ -172,11 +172,10 @@ def test_bad_reporters_are_refused_before_the_runs(model, file, message):
         ("shop.py:simulate", "sorts.py", "median"),
     ],
 )
-def test_reporter_with_an_effect_is_named(project, model, file, culprit):
+def test_reporter_with_an_effect_is_an_error_that_names_it(project, model, file, culprit):
     steps = [STEPS] if "Town" in model else []
-    run = project.run(model, f"collect.reporters={file}", *steps, is_checked=True)
-    (warning,) = run.details["warnings"]
-    assert (warning["code"], warning["subjects"]) == ("reporter-has-effect", [culprit])
+    with pytest.raises(QuorumlabError, match=f"calling {culprit} draws random numbers or changes"):
+        project.run(model, f"collect.reporters={file}", *steps, is_checked=True)
 
 
 @pytest.mark.parametrize(

@@ -88,28 +88,9 @@ def test_braces_in_plain_text_stay():
     assert shown("pass {subjects}") == ["pass {subjects}"]
 
 
-def grid(result, **details):
-    return [
-        record(
-            f"{a}{b}",
-            n,
-            {"y": result(a, b) + n, "wall_seconds": a + b / 7},
-            config={"parameters": {"a": a, "b": b}},
-            details={"doubts": DOUBTS, **details},
-        )
-        for a in (1, 2)
-        for b in (1, 2)
-        for n in (0, 1)
-    ]
-
-
-def test_doubts_are_one_warning_without_those_that_results_refute():
-    assert run_warnings(grid(lambda a, b: a + b)) == []
-    assert run_warnings(grid(lambda a, _: a)) == [DOUBTS["parameters.b"]]
-    both = [f"{DOUBTS['parameters.a']} Likewise for parameters.b."]
-    assert run_warnings(grid(lambda *_: 5)) == both
-    assert run_warnings(grid(lambda a, b: a + b, reproducible=False)) == both
-    assert run_warnings([r for r in grid(lambda a, b: a + b) if r.label in ("11", "22")]) == both
+def test_stored_warnings_about_settings_are_still_shown():
+    runs = [record("a", n, {"y": n + 2}, details={"doubts": DOUBTS}) for n in (0, 1)]
+    assert run_warnings(runs) == [f"{DOUBTS['parameters.a']} Likewise for parameters.b."]
 
 
 def test_advice_on_identical_replicates_comes_from_the_checked_run():
@@ -118,17 +99,17 @@ def test_advice_on_identical_replicates_comes_from_the_checked_run():
     assert warning.endswith("Otherwise, pass {seed} in the command")
 
 
-@pytest.mark.parametrize(("other", "is_harmless"), [(25, True), (36, False)])
-def test_fixed_number_of_agents_casts_no_doubt_on_the_seed(other, is_harmless):
+@pytest.mark.parametrize(("other", "is_note"), [(25, True), (36, False)])
+def test_fixed_number_of_agents_casts_no_doubt_on_the_seed(other, is_note):
     details = {"warnings": [Doubt("only-agents", "The only metric is ...").to_json()]}
     records = [
         record(label, n, {"agents": agents}, details=details)
         for label, agents in (("a", 25), ("b", other))
         for n in range(3)
     ]
-    assert all(doubt.is_harmless for doubt in run_doubts(records)) == is_harmless
+    assert all(doubt.is_note for doubt in run_doubts(records)) == is_note
 
 
-def test_own_collection_is_harmless_only_if_the_trial_has_seen_it():
-    assert Doubt("collected-early", "it changes {subjects} later", ("Grass",)).is_harmless
-    assert not Doubt("collected-early", "a trial could not tell").is_harmless
+def test_own_collection_is_note_only_if_the_trial_has_seen_it():
+    assert Doubt("collected-early", "it changes {subjects} later", ("Grass",)).is_note
+    assert not Doubt("collected-early", "a trial could not tell").is_note

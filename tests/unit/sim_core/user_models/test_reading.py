@@ -99,8 +99,8 @@ def test_steps_keep_the_unit_of_the_first_across_a_checkpoint():
     assert report.flatten({"x": "500 ms"}) == {"x": 500}
     report = pickle.loads(pickle.dumps(report))
     assert report.flatten({"x": "2 s"}) == {"x": 2000}
-    assert np.isnan(report.flatten({"x": "2 kg"})["x"])
-    assert len(report.warnings) == 1
+    with pytest.raises(Unusable, match="x is in kg in one step, and in ms"):
+        report.flatten({"x": "2 kg"})
 
 
 @pytest.mark.parametrize(

@@ -132,6 +132,8 @@ def test_mlflow_that_cannot_be_read_says_so(tmp_path: Path) -> None:
     [
         (["results.csv"], "(?s)differ in window.*--point '?detector,window"),
         (["steps.csv"], "several rows per run"),
+        (["rounds.csv", "--point", "p"], "(?s)several rows per run.*--run row"),
+        (["twice.csv", "--point", "p", "--seed", "s"], "(?s)same (p, )?s"),
         (["numbers.csv"], "--point is missing.* p, seed, m"),
         (["results.csv", "--point", "detectr"], "did you mean detector"),
         (
@@ -149,6 +151,8 @@ def test_mlflow_that_cannot_be_read_says_so(tmp_path: Path) -> None:
 @pytest.mark.usefixtures("table")
 def test_mistakes_are_explained(argv: list[str], reason: str) -> None:
     Path("steps.csv").write_text("p,step,m\na,1,2\na,2,3\n")
+    Path("rounds.csv").write_text("p,iteration,m\na,1,2\na,2,7\na,3,3\nb,1,5\nb,2,1\nb,3,4\n")
+    Path("twice.csv").write_text("p,s,m\na,1,2\na,2,7\na,3,3\na,3,4\nb,1,5\nb,2,1\nb,3,4\n")
     Path("numbers.csv").write_text("p,seed,m\n1,1,2\n2,1,3\n")
     Path("gap.csv").write_text("p,s,m\nNone,1,2\nNone,,3\n")
     done = call("compare", *argv)

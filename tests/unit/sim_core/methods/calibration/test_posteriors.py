@@ -195,14 +195,3 @@ def test_fit_without_noise_says_whether_more_runs_would_narrow_it():
     assert "more runs would still narrow" in found.warnings[0]
 
 
-@pytest.mark.parametrize(
-    ("is_summed", "settings", "n"), [(True, {}, 1), (True, {"series": "level"}, 0), (False, {}, 0)]
-)
-def test_running_total_is_told_from_a_level_that_grows(is_summed, settings, n):
-    rng, days = np.random.default_rng(2), np.arange(1, 21)
-    observed = rng.poisson(10, 20).cumsum() if is_summed else rng.poisson(200 * days)
-    assert (np.diff(observed) >= 0).all()
-    found = fitted(
-        lambda v, _: v * days, observed, {"x": {"low": 1, "high": 300}}, noise="poisson", **settings
-    )
-    assert [doubt.code for doubt in found.doubts].count("running-total") == n

@@ -126,14 +126,14 @@ def test_spelling_of_dates_changes_nothing(heading, form):
     ],
 )
 def test_calendar_is_followed(text, settings, steps):
-    assert read(text, **settings) == list(zip(steps, [1, 2, 3], strict=True))
+    assert read(text, series="level", **settings) == list(zip(steps, [1, 2, 3], strict=True))
 
 
 def test_dates_with_two_readings_are_refused():
     text = "date,a|01/03/2020,1|02/03/2020,2"
     assert advice(text) == [{"date_order": "day_first"}]
     assert read(text, date_order="day_first") == [(0, 1), (1, 2)]
-    assert read(text, date_order="month_first") == [(0, 1), (31, 2)]
+    assert read(text, date_order="month_first", series="level") == [(0, 1), (31, 2)]
 
 
 def test_weeks_that_start_again_are_refused():
@@ -221,12 +221,27 @@ def test_totals_cover_their_periods(text, settings, expected):
     assert read(text, "day", **{"series": "total"} | settings) == expected
 
 
-def test_weekly_counts_must_say_what_they_are_and_other_values_get_a_warning():
+@pytest.mark.parametrize("settings", [{}, {"noise": "poisson"}])
+def test_weekly_values_must_say_what_they_are(settings):
     text = "week,a|1,66|2,75"
-    level, total = (read(text, "day", **each) for each in advice(text, "day", noise="poisson"))
+    level, total = (read(text, "day", **each) for each in advice(text, "day", **settings))
     assert (level, total) == ([(0, 66), (7, 75)], [((0, 6), 66), ((7, 13), 75)])
-    assert [doubt.code for doubt in observed(text, "day").doubts] == ["level-or-total"]
-    assert observed(text, "day", series="level").doubts == observed(text, "week").doubts == ()
+    assert read(text, "week", **settings) == [(0, 66), (1, 75)]
+
+
+def test_series_that_never_falls_must_say_whether_it_is_a_running_total():
+    text = "day,a|1,3|2,7|3,7|4,12|5,20"
+    level, total = (read(text, noise="poisson", **each) for each in advice(text, noise="poisson"))
+    assert [value for _, value in level] == [3, 7, 7, 12, 20]
+    assert [value for _, value in total] == [3, 4, 0, 5, 8]
+    assert read(text) == level, "without a noise model, no value is taken as independent"
+    assert len(read(text.replace("3,7", "3,6"), noise="poisson")) == 5
+
+
+def test_rows_without_times_that_may_be_several_series_are_refused():
+    text = "site,a|north,1|north,3|north,2|south,9|south,7|south,8"
+    (rows,) = advice(text)
+    assert read(text, **rows) == [(0, 1), (1, 3), (2, 2)]
 
 
 def test_totals_that_may_end_at_their_step_are_refused():
@@ -295,8 +310,10 @@ def test_advised_step_suits_uneven_times():
     assert read(text, per_step=0.01666666667) == [(0, 1), (45, 2), (119, 3)]
 
 
-def test_slip_in_a_name_loses_no_row_and_points_among_semicolons_get_a_warning():
+def test_slip_in_a_name_loses_no_row_and_points_among_semicolons_are_asked_about():
     text = "day,land,a|1,north,1|2,North.,2|3,north,3|1,south,9"
     assert read(text, rows={"land": "north"}) == [(0, 1), (1, 2), (2, 3)]
-    assert [each.code for each in observed("day;a|1;1.355|2;980").doubts] == ["thousands"]
+    with pytest.raises(UserError, match=r"as 1355 or as 1\.3550"):
+        read("day;a|1;1.355|2;980")
+    assert read("day;a|1;1.3550|2;980") == [(0, 1.355), (1, 980)]
     assert observed("day;a|1;1.355|2;0.980").doubts == ()
