@@ -17,7 +17,7 @@ workspace: workspace
 experiment:
   name: null # null: the study's name plus a hash of the configuration
   seed: 1
-  replicates: 5
+  replicates: null # null: 30, or one run if the model draws no random numbers
   seeds: null # [3, 17, 42]: your own model gets exactly these seeds, one per replicate
   keep_old: false # true: if the name is taken, keep that experiment under a dated name and compare
   question: null # the study's question in your own words, as the heading of its answer

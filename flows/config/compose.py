@@ -25,6 +25,7 @@ from hydra.types import RunMode
 
 from quorumlab.flows.config.callers_mlflow import with_callers_mlflow
 from quorumlab.flows.config.command_line import with_command
+from quorumlab.flows.config.default_replicates import with_default_replicates
 from quorumlab.flows.config.derived_values import with_needed_interpolations
 from quorumlab.flows.config.factor_checks import Compose, expect_settable_later
 from quorumlab.flows.config.given import Given, Parts, Rows, as_typed
@@ -130,7 +131,7 @@ def compose_experiment(
                 defaults = unresolved(config_name, choices).values
             config, expanded, example = joined(studies, defaults)
         all_points = expanded.points
-        config = config.model_copy(update=workspace)
+        config = with_default_replicates(config.model_copy(update=workspace))
         config = _with_draws(config, [point.settings for point in all_points] or [{}])
         if config.calibrate.data is not None:
             from quorumlab.flows.config.calibration import with_observations
@@ -276,7 +277,7 @@ def compose_optimisation(
         overrides, sweeps = _expand_sweeps(config_name, overrides, multirun=False)
         overrides += given
         values, study = load_values(config_name, overrides)
-        config = experiment_config(values).model_copy(update=workspace)
+        config = with_default_replicates(experiment_config(values).model_copy(update=workspace))
         if study or len(sweeps) > 1 or config.design.kind != "none":
             raise ConfigurationError(
                 "an optimisation chooses its points itself: leave out the design, any sweep and "

@@ -22,6 +22,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
+from quorumlab.flows.config.default_replicates import with_default_replicates
 from quorumlab.flows.config.points import StudyPoints
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
@@ -136,13 +137,17 @@ def _add_points(
 def _decided(studies: Mapping[str, Study]) -> Values:
     """Return the settings that have a rule of their own, by dotted key."""
     sections = [study.config.experiment for study in studies.values()]
-    replicates = max(section.replicates for section in sections)
-    if any(section.replicates != replicates for section in sections):
+    counts = {
+        with_default_replicates(each.config).experiment.replicates for each in studies.values()
+    }
+    replicates = max(counts)
+    if len(counts) > 1:
         note_early(f"the studies differ in experiment.replicates, so all points get {replicates}")
     titles = dict.fromkeys(section.title for section in sections)
     names = {section.name for section in sections}
     return {
         "experiment.replicates": replicates,
+        "experiment.has_default_replicates": all(each.has_default_replicates for each in sections),
         "experiment.title": "-".join(titles)[:MAX_TITLE] if len(titles) > 1 else sections[0].title,
         # The name in one study's file belongs to the experiment of that study alone.
         "experiment.name": sections[0].name if len(names) == 1 else None,

@@ -134,6 +134,7 @@ def read_values(
             section["title"] = as_name(title.rpartition("/")[2])
         if type(section.get("name")) is int:
             section["name"] = str(section["name"])
+        section.pop("has_default_replicates", None)  # the file may be a stored configuration
         if section.get("seeds") is not None and not _asks_for_replicates(overrides):
             # The schema derives the number of replicates from the seeds.
             section.pop("replicates", None)

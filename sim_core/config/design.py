@@ -244,7 +244,7 @@ class OptimiseConfig(Frozen):
     with the first of them. By default, the search starts at the configuration itself."""
     confirm: Added[int | None] = Field(None, ge=0, le=10_000)
     """The number of fresh replicates with which quorumlab compares the best point and the starting
-    point. The default is `experiment.replicates`, but at least 5."""
+    point. The default is 30, or `experiment.replicates` if you set that, but at least 5."""
     choices: dict[str, dict[str, dict[str, Any]]] = Field(
         default_factory=dict, json_schema_extra={"readOnly": True}
     )

@@ -40,6 +40,8 @@ NO_RAY_CLIENT = (
     "with `ray start --address=HEAD:6379 --num-cpus=0`, and give the address as HEAD:6379"
 )
 ProfileKind = Literal["off", "time", "memory", "growth"]
+REPLICATES = 30
+"""The default where points are compared or drawn. Fewer runs often miss an event in one run of ten."""
 
 
 class MonitoringConfig(Frozen):
@@ -115,9 +117,15 @@ class ExperimentSection(Frozen):
     seed: int = Field(1, ge=0, lt=2**63)
     """The root seed, from which the seeds of all runs follow. Replicates with the same number get
     the same seed at every point."""
-    replicates: int = Field(5, ge=1, le=100_000)
+    replicates: int = Field(REPLICATES, ge=1, le=100_000)
     """The number of runs of each point. With uncertain inputs, it is the number of draws. With
-    `until`, it is the number of replicates that each round adds."""
+    `until`, it is the number of replicates that each round adds. The default is 30, or one run if
+    the model draws no random numbers. It is 100 with uncertain inputs, and 5 in a search or with
+    `design.seed_per_point`."""
+    has_default_replicates: Added[bool] = Field(
+        False, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
+    )
+    """Whether the user has left `replicates` to quorumlab. Filled in automatically."""
     seeds: Added[Seeds] = None
     """The seeds that your own model gets unchanged, one for each replicate, such as `[3,17,42]`.
     Their number sets `replicates`. With null, quorumlab derives the seeds from `seed`."""
@@ -140,10 +148,17 @@ class ExperimentSection(Frozen):
 
     @model_validator(mode="before")
     @classmethod
-    def _count_seeds(cls, given: Any) -> Any:
-        seeds = given.get("seeds") if isinstance(given, dict) else None
-        is_list = isinstance(seeds, list | tuple) and seeds
-        return {"replicates": len(given["seeds"]), **given} if is_list else given
+    def _fill_in_replicates(cls, given: Any) -> Any:
+        """Count the seeds, or take the default. `flows.config.default_replicates` may change that."""
+        if not isinstance(given, dict) or given.get("replicates") is not None:
+            return given
+        seeds = given.get("seeds")
+        if isinstance(seeds, list | tuple) and seeds:
+            return given | {"replicates": len(seeds), "has_default_replicates": False}
+        until = given.get("until")
+        most = until.get("maximum") if isinstance(until, dict) else getattr(until, "maximum", None)
+        replicates = min(REPLICATES, most) if isinstance(most, int) and most > 0 else REPLICATES
+        return given | {"replicates": replicates, "has_default_replicates": True}
 
     @model_validator(mode="after")
     def _check_seeds(self) -> ExperimentSection:

@@ -66,6 +66,8 @@ def extended(
     if keys.get("experiment.seeds"):
         # The schema derives the number of replicates from the seeds.
         del values["experiment"]["replicates"]
+    if "experiment.replicates" in keys:
+        values["experiment"].pop("has_default_replicates", None)
     keeps_old = continuation_of(config).starts_over_when_extended
     for key, value in {"experiment.keep_old": keeps_old, **keys}.items():
         _set_dotted_key(values, key, value)

@@ -496,7 +496,12 @@ def test_reporter_gets_an_argument_as_it_was_given(tmp_path):
     model = "def f(cfg={'rate': 1}, seed=0):\n    cfg['rate'] *= 2\n    return {'y': cfg['rate']}"
     with chdir(tmp_path):
         write({"m.py": model, "r.py": "def given(result, cfg): return cfg['rate']"})
-        keys = "program=m.py:f", "parameters.cfg.rate=3", "collect.reporters=r.py"
+        keys = (
+            "program=m.py:f",
+            "parameters.cfg.rate=3",
+            "collect.reporters=r.py",
+            "experiment.replicates=1",
+        )
         runs = quorumlab.run("model=external", *keys, *QUICK, "output.plots=false", quiet=True).runs
     assert (runs["y"][0], runs["given"][0]) == (6, 3)
 

@@ -99,7 +99,7 @@ def test_settings_of_the_experiment_are_merged():
         *(f"named_{name}_force-{force}" for force in (1, 2) for name in "ab"),
     ]
     section = config.experiment
-    assert (section.replicates, section.name, section.title) == (5, None, "heavy-named")
+    assert (section.replicates, section.name, section.title) == (30, None, "heavy-named")
     assert (config.comparison.baseline, config.output.time.unit) == ("named_b_force-1", "day")
 
 

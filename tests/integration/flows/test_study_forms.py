@@ -87,7 +87,7 @@ def test_parts_share_a_field_only_if_they_have_the_same_values():
         "small_tills": [1, 2],
         "large_tills": [8, 9],
         "wage": [10, 11, 12],
-        "replicates": 5,
+        "replicates": 30,
         "name": "",
     }
     assert fields["small_tills"]["description"] == "Open tills. Sets parameters.tills in small."

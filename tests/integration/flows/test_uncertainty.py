@@ -170,7 +170,9 @@ def test_last_rows_of_a_table_of_scenarios_are_no_totals():
 
 def test_labels_from_python_are_any_text():
     points = {"no action": ["parameters.price=1"], "teuer, größer": ["parameters.price=2"]}
-    done = quorumlab.run(*QUICK.split(), model="shop.py:shop", points=points, quiet=True)
+    done = quorumlab.run(
+        *QUICK.split(), model="shop.py:shop", points=points, replicates=2, quiet=True
+    )
     assert done.compare()["point"].tolist() == ["teuer, größer"]
 
 

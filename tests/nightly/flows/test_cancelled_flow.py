@@ -28,7 +28,9 @@ prefect_flow.experiment.with_options(flow_run_name="unnamed")(
 def test_cancelled_experiment_is_not_resumed(program, prefect_api):
     program.environment |= {"PREFECT_API_URL": prefect_api, "QUORUMLAB_FAULT": "commit.rows:1:kill"}
     settings = ("experiment.name=stopped", "simulation={nodes: 8, steps: 5}", "tracking=off")
-    assert program.run("run", *settings, "executor=inline").returncode < 0
+    assert (
+        program.run("run", *settings, "experiment.replicates=5", "executor=inline").returncode < 0
+    )
     del program.environment["QUORUMLAB_FAULT"]
     expect_to_stay_cancelled(program, prefect_api, "stopped")
 

@@ -69,7 +69,9 @@ def test_server_works_on_postgresql(tmp_path: Path, postgres: Postgres) -> None:
     database = {"PREFECT_SERVER_DATABASE_CONNECTION_URL": f"postgresql+asyncpg://{place}"}
     program = Program(tmp_path, database)
     small = ("simulation={nodes: 6, steps: 4}", "executor=inline", "tracking=off")
-    done = program.run("run", *small, "output={tables: false, plots: false}")
+    done = program.run(
+        "run", *small, "experiment.replicates=5", "output={tables: false, plots: false}"
+    )
     assert done.returncode == 0, done.stderr
     assert not (program.workspace / "prefect.db").exists()
     with psycopg.connect(f"postgresql://{place}") as connection:

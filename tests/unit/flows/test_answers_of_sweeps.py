@@ -33,7 +33,7 @@ QUICK = (
     "validation=off",
     "output.plots=false",
 )
-STUDY = "model=scripted", "simulation.steps=1", "experiment.name=e"
+STUDY = "model=scripted", "simulation.steps=1", "experiment.name=e", "experiment.replicates=5"
 GRID = "design=grid", "design.factors={script.x: [0, 0.25, 0.5, 0.75, 1]}"
 
 

@@ -123,7 +123,11 @@ def test_run_warns_of_traffic_that_is_mostly_attacks(tmp_path: Path) -> None:
     rows = [f"{k % 7},{k % 11},{'scan' if k % 4 else 'benign'}" for k in range(400)]
     (tmp_path / "flows.csv").write_text("\n".join(["a,b,label", *rows]))
     traffic = ("traffic=table", f"traffic.path={tmp_path}/flows.csv")
-    small = ("simulation={nodes: 4, steps: 2}", *map("=".join, QUICK.items()))
+    small = (
+        "simulation={nodes: 4, steps: 2}",
+        "experiment.replicates=2",
+        *map("=".join, QUICK.items()),
+    )
     done = call("run", *traffic, *small, f"workspace={tmp_path}")
     assert done.code == 0, done.err
     assert "traffic.attack_share" in done.out

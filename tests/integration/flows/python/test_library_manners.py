@@ -15,6 +15,7 @@ from tests.support.commands.projects import write
 from tests.support.docs.pages import ROOT
 
 ALONE = ("tracking=off", "output.plots=false", "executor=inline", "check_seed=false")
+ALONE += ("experiment.replicates=2",)
 MODEL = """
 import os
 

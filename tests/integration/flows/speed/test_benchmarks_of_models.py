@@ -72,7 +72,12 @@ def test_revision_is_run_without_touching_the_work_tree():
 
 def test_slowdown_since_an_experiment_fails_and_the_first_difference_is_named():
     Path("walk.py").write_text(walk(0.02))
-    run_inline(Path("workspace"), *choose_model("walk.py:Walk"), "experiment.name=before")
+    run_inline(
+        Path("workspace"),
+        *choose_model("walk.py:Walk"),
+        "experiment.name=before",
+        "experiment.replicates=5",
+    )
     Path("quick.py").write_text(walk(0.08, change="+ (self.t >= 7)"))
     done = call("benchmark", "--model", "quick.py:Walk", "--against", "before", columns=400)
     assert done.code == 1, done.err

@@ -51,9 +51,8 @@ def _in_project(tmp_path, monkeypatch):
 
 
 def run(model, name, *overrides):
-    done = call(
-        "run", "-m", "--model", f"m.py:{model}", f"experiment.name={name}", *QUICK, *overrides
-    )
+    section = f"experiment.name={name}", "experiment.replicates=5"
+    done = call("run", "-m", "--model", f"m.py:{model}", *section, *QUICK, *overrides)
     assert done.code == 0, done.out + done.err
     return done.out
 

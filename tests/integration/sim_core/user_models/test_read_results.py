@@ -49,7 +49,16 @@ def _in_project(tmp_path, monkeypatch):
 
 
 def run(model, name, *overrides):
-    done = call("run", "-m", "--model", model, f"experiment.name={name}", *QUICK, *overrides)
+    done = call(
+        "run",
+        "-m",
+        "--model",
+        model,
+        f"experiment.name={name}",
+        *QUICK,
+        "experiment.replicates=5",
+        *overrides,
+    )
     assert done.code == 0, done.out + done.err
     return done.out
 

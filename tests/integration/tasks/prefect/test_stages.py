@@ -29,7 +29,9 @@ def stages_of(api, name):
 
 def test_graph_shows_the_stages_with_their_dependencies(program, prefect_api):
     small = ("simulation={nodes: 8, steps: 4}", "executor=inline", "output.plots=false")
-    done = program.run("run", "experiment.name=graph", "tracking=off", *small)
+    done = program.run(
+        "run", "experiment.name=graph", "experiment.replicates=5", "tracking=off", *small
+    )
     assert done.returncode == 0, done.stderr
     end = time.monotonic() + 60  # the server records task runs in the background
     while stages_of(prefect_api, "graph") != NEEDS and time.monotonic() < end:

@@ -40,7 +40,7 @@ def test_old_rows_stay_and_a_new_experiment_joins_them(stored):
         found = services.ask("POST", f"{route}/filter", {}).raise_for_status().json()
         assert set(expected) <= {(each["id"], each[field]) for each in found}, route
     quick = ("executor=inline", "output.plots=false", "experiment.name=later")
-    done = services.program.run("run", *OWN, *quick)
+    done = services.program.run("run", *OWN, "experiment.replicates=5", *quick)
     assert done.returncode == 0, done.stderr
     question = {"flow_runs": {"name": {"any_": ["shop", "later"]}}}
     found = services.ask("POST", "flow_runs/filter", question).json()

@@ -26,6 +26,7 @@ def f(seed, size=1, seconds=0.0):
 FILE = """
 program: m.py:f
 parameters: {size: 1}
+experiment: {replicates: 5}
 resources: {cpus: "${parameters.size}"}
 hydra: {job: {env_set: {OMP_NUM_THREADS: "${resources.cpus}"}, env_copy: [TOKEN, MEETING]}}
 """

@@ -55,6 +55,11 @@ def test_causes_are_named(busy_address, tmp_path):
 def test_names_get_their_prefix(tmp_path):
     address = f"sqlite:///{tmp_path}/other.db"
     tracking = ("tracking=mlflow_server", f"tracking.uri='{address}'", "tracking.prefix=/Shared/")
-    run_inline(tmp_path / "workspace", "simulation={nodes: 8, steps: 5}", *tracking)
+    run_inline(
+        tmp_path / "workspace",
+        "simulation={nodes: 8, steps: 5}",
+        "experiment.replicates=5",
+        *tracking,
+    )
     found = MlflowClient(address).get_experiment_by_name("/Shared/experiment")
     assert found.artifact_location.startswith((tmp_path / "workspace").as_uri())

@@ -96,7 +96,12 @@ def test_no_stop_leaves_a_run_running(program, gates):
     process.send_signal(signal.SIGSTOP)
     kill_everything(process)
     assert states(database) == runs
-    assert program.run("run", "profile=edge", "simulation.steps=2").returncode == 0
+    assert (
+        program.run(
+            "run", "profile=edge", "simulation.steps=2", "experiment.replicates=2"
+        ).returncode
+        == 0
+    )
     assert states(database) == dict.fromkeys(runs, "KILLED")
     expect_undisturbed_end(program, gates, database, runs)
 

@@ -19,7 +19,13 @@ def _in_project(tmp_path, monkeypatch):
 
 
 def test_planted_share_of_malicious_nodes_is_recovered(tmp_path):
-    planted = run_inline(tmp_path / "truth", *NETWORK, "adversary.share=0.4", "experiment.seed=9")
+    planted = run_inline(
+        tmp_path / "truth",
+        *NETWORK,
+        "adversary.share=0.4",
+        "experiment.seed=9",
+        "experiment.replicates=1",
+    )
     observed = pd.DataFrame([planted.findings.records[0].metrics])[
         ["false_confirmations", "messages_sent"]
     ]

@@ -33,7 +33,12 @@ DEPLOYED, CRASHED = replace(RECORD, is_deployed=True), replace(RECORD, state="CR
 
 @pytest.fixture
 def ledger(tmp_path: Path) -> Iterator[Ledger]:
-    run_inline(tmp_path, "experiment.name=left", "simulation={nodes: 8, steps: 5}")
+    run_inline(
+        tmp_path,
+        "experiment.name=left",
+        "experiment.replicates=5",
+        "simulation={nodes: 8, steps: 5}",
+    )
     with opened(tmp_path) as (_, found):
         yield found
 
