@@ -22,5 +22,6 @@ for all 100.
 
 `child_process` starts workers and quorumlab's other child processes, as forks if possible
 (`fork_servers`). `prepared_pool` provides child processes that call slow libraries. `monitoring`
-collects logs and measures resource usage.
+collects logs and measures resource usage. `service_processes` finds the services of `quorumlab up`,
+and `service_tokens` logs in to them.
 """

@@ -1,7 +1,11 @@
-"""Server of the dashboard: the pages of Streamlit, `/health` and `/ready`."""
+"""Server of the dashboard: the pages of Streamlit, `/health` and `/ready`.
+
+`quorumlab up` and `quorumlab dashboard` pass the token of the login. Containers run this file without one.
+"""
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 from sqlalchemy.exc import DBAPIError
@@ -14,6 +18,7 @@ from streamlit import App
 from quorumlab.dashboard.origins import refuse_foreign_origins
 from quorumlab.dashboard.queries import experiments, open_ledger
 from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.services.login_gate import VARIABLE, requiring_login
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.system.folders.workspace import Workspace
 
@@ -36,8 +41,14 @@ def ready(_: Request) -> JSONResponse:
     return JSONResponse({"ready": True})
 
 
+def _middleware() -> list[Middleware]:
+    token = os.environ.get(VARIABLE)
+    login = [Middleware(requiring_login, token, ["/health", "/ready"])] if token else []
+    return [*login, Middleware(refuse_foreign_origins)]
+
+
 app = App(
     Path(__file__).with_name("pages.py"),
     routes=[Route("/health", health), Route("/ready", ready)],
-    middleware=[Middleware(refuse_foreign_origins)],
+    middleware=_middleware(),
 )

@@ -21,11 +21,11 @@ from quorumlab.dashboard.queries import experiments, open_ledger, run_table
 from quorumlab.flows.config.own_models import registered_models
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.experiment_pages import prefect_pages
-from quorumlab.flows.services.processes import MLFLOW, PREFECT, address_of, password_of
 from quorumlab.sim_core.errors import DashboardStale, QuorumlabError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.tasks.service_processes import MLFLOW, PREFECT, address_of, password_of
 
 Answer = TypeVar("Answer")
 Arguments = TypeVarTuple("Arguments")

@@ -10,13 +10,13 @@ import streamlit as st
 
 from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import experiments
-from quorumlab.flows.services.processes import read_services
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.monitoring.issues import SEVERITIES
 from quorumlab.tasks.monitoring.sampling import read_issues
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.report.json_files import reading_json
+from quorumlab.tasks.service_processes import read_services
 
 MAX_EXPERIMENTS = 50
 Advice = tuple[str, str, str]

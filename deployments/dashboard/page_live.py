@@ -12,7 +12,6 @@ from quorumlab.dashboard.queries import runs_by_factors
 from quorumlab.dashboard.reports import has_few_runs, paced_report
 from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, links_on
-from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.counts import RunCounts, run_counts
@@ -23,6 +22,7 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.result_folder import PAGE
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
+from quorumlab.tasks.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import IN_PREFECT
 
 MIN_SAMPLES = 3
@@ -68,7 +68,7 @@ def _links(name: str) -> None:
     # Only the workspace's own server is asked, and never an address that the ledger names.
     server = address_of(folder, MLFLOW)
     with suppress(ServiceUnavailable):  # the sidebar still links to MLflow's first page
-        if server and (mlflow := links_on(server, name).get(ALL_POINTS)):
+        if server and (mlflow := links_on(server, folder, name).get(ALL_POINTS)):
             st.link_button("In MLflow", mlflow)
     report = ui.workspace().experiment(name) / PAGE
     if report.is_file():

@@ -33,6 +33,7 @@ SECRET_TEXT = re.compile(
     rb"|\b(gh[pousr]_|github_pat_|glpat-|xox[abp]-|sk-|hf_)(?=[\w-]{0,200}\d)[\w-]{20}|\bAKIA[0-9A-Z]{16}\b"
     rb"|\b(?-i:AIza)[\w-]{35}\b|\bmachine\s+\S{1,200}\s+login\s+\S{1,200}\s+password\s"
     rb"|\btoken[\"']?( *[:=] *[\"']|: )(?=[\w-]{0,200}\d)[\w-]{20,200}([\"']|\r?$)"
+    rb"|[?&]token=[0-9a-f]{32}"  # a link that logs in, as `up` and Jupyter print it
     rb"|--(passw(or)?d|secret|api-?key|token)[ =](?![{$-])[\w+/-]{6}"
     rb"|(passw(or)?d|secret|(api|access|secret|private)[_-]?key|(access|auth|api|hub|lab|bot)_?token)[\"']? *"
     rb"([:=] *[\"'][^\"'\s{$]{6,200}[\"']"

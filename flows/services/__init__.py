@@ -10,10 +10,12 @@ Prefect needs a server, and users want web interfaces. There are two ways to sta
 
 All services listen on localhost only. Prefect's server has a password, and Ray has a token, because
 every user of a machine can connect to localhost, and both services execute the code that is
-submitted to them.
+submitted to them. MLflow and the dashboard show results, and need the same password as Prefect.
+Later commands find the services through `tasks/service_processes.py`.
 
     start_stop.py           `up` and `down`: the order in which services start
-    processes.py            `services.json`, through which later commands find the services
+    login_gate.py           the login of MLflow and the dashboard
+    mlflow_server.py        MLflow's server, behind that login
     ray_service.py          keeps the shared Ray running
     register.py             registers quorumlab's deployments and the project's deployments
     project_deployments.py  finds and checks the project's deployments

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlsplit
 
-from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
@@ -25,6 +24,8 @@ from quorumlab.tasks.mlflow.groups import (
     runs_filter,
 )
 from quorumlab.tasks.mlflow.owner import Owner
+from quorumlab.tasks.service_processes import MLFLOW, address_of
+from quorumlab.tasks.service_tokens import token_for
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:
@@ -36,8 +37,10 @@ ANSWER_SECONDS = 5.0
 LINK_SECONDS = 1.0
 
 
-def _login() -> dict[str, str]:
-    """Return the authorization header that MLflow's client would build from the environment."""
+def _login(server: str, workspace: Path) -> dict[str, str]:
+    """Return the authorization header: the workspace's own, or the one that MLflow's client would build."""
+    if own_token := token_for(server, workspace):
+        return {"Authorization": f"Bearer {own_token}"}
     user, password = (
         os.environ.get(f"MLFLOW_TRACKING_{name}") for name in ("USERNAME", "PASSWORD")
     )
@@ -71,18 +74,19 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
         if server is None:
             return {}
         mark = Owner(ledger, experiment, place.folder).mark
-    return links_on(server, name, mark)
+    return links_on(server, workspace, name, mark)
 
 
-def links_on(server: str, name: str, mark: str | None = None) -> dict[str, str]:
+def links_on(server: str, workspace: Path, name: str, mark: str | None = None) -> dict[str, str]:
     """Like `mlflow_links`, for a given server. `mark` identifies the workspace on a shared one.
 
     Raises:
         ServiceUnavailable: the server does not answer.
     """
     search_filter = runs_filter(name, mark)
-    runs = _search_points(server, search_filter, "point")
-    runs = runs or _search_points(server, search_filter, KINDS["point"])
+    login = _login(server, workspace)
+    runs = _search_points(server, login, search_filter, "point")
+    runs = runs or _search_points(server, login, search_filter, KINDS["point"])
     if not runs:
         return {}
     experiment_id = runs[0]["info"]["experiment_id"]
@@ -101,13 +105,15 @@ def links_on(server: str, name: str, mark: str | None = None) -> dict[str, str]:
     }
 
 
-def _search_points(server: str, search_filter: str, kind: str) -> list[dict[str, Any]]:
+def _search_points(
+    server: str, login: dict[str, str], search_filter: str, kind: str
+) -> list[dict[str, Any]]:
     """Search the server's MLflow experiments, and return the first points that match a filter."""
     import httpx
 
     base_url = f"{server.rstrip('/')}/api/2.0/mlflow/"
     try:
-        with httpx.Client(base_url=base_url, timeout=ANSWER_SECONDS, headers=_login()) as http:
+        with httpx.Client(base_url=base_url, timeout=ANSWER_SECONDS, headers=login) as http:
             for experiment_ids in _experiment_ids(http):
                 request = {
                     "experiment_ids": experiment_ids,
@@ -169,7 +175,10 @@ def live_link(session: Session) -> str | None:
     address = f"{server.rstrip('/')}/api/2.0/mlflow/experiments/get-by-name"
     try:
         response = httpx.get(
-            address, params={"experiment_name": title}, headers=_login(), timeout=LINK_SECONDS
+            address,
+            params={"experiment_name": title},
+            headers=_login(server, workspace),
+            timeout=LINK_SECONDS,
         )
         experiment_id = int(response.raise_for_status().json()["experiment"]["experiment_id"])
     except (httpx.HTTPError, ValueError, KeyError):  # publishing reports an unreachable server

@@ -41,7 +41,12 @@ from quorumlab.flows.services.prefect_database import (
     note_migration,
     prepare_database,
 )
-from quorumlab.flows.services.processes import (
+from quorumlab.sim_core.errors import PrefectUnreachable
+from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
+from quorumlab.sim_core.system.folders.database_templates import keep_as_template
+from quorumlab.sim_core.text.messages import shortened, without_logins
+from quorumlab.tasks.child_process import ChildProcess
+from quorumlab.tasks.service_processes import (
     HOST,
     POLL_SECONDS,
     PREFECT,
@@ -49,11 +54,6 @@ from quorumlab.flows.services.processes import (
     random_password,
     use_services,
 )
-from quorumlab.sim_core.errors import PrefectUnreachable
-from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
-from quorumlab.sim_core.system.folders.database_templates import keep_as_template
-from quorumlab.sim_core.text.messages import shortened, without_logins
-from quorumlab.tasks.child_process import ChildProcess
 
 PROGRAM = "quorumlab.flows.services.temporary_server"
 OF_USERS = ("flow", "configuration", "variable", "block_document", "automation")

@@ -24,7 +24,6 @@ from pathlib import Path
 
 import psutil
 
-from quorumlab.flows.services.processes import HOST, STOP_SECONDS, write_secret
 from quorumlab.sim_core.system.folders.temporary import SHORT, TemporaryFolder
 from quorumlab.sim_core.system.machine.operating_system import (
     MIB,
@@ -35,6 +34,7 @@ from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head
 from quorumlab.tasks.execution.ray_calls import first_line, job_named
 from quorumlab.tasks.execution.shared_ray import RAY_LOGIN_FILE, SharedRay
+from quorumlab.tasks.service_processes import HOST, STOP_SECONDS, write_secret
 
 DEFAULTS = {
     # Each command has separate workers. They stay alive while other commands use the CPUs, and they

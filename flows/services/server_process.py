@@ -5,10 +5,13 @@ python -m quorumlab.flows.services.server_process [OPTIONS]
 Every transaction takes SQLite's write lock when it begins. Taking the lock later would not work:
 SQLite does not let a transaction wait for that lock once it has read data, and Prefect's
 `with_for_update` deadlocks in nested sessions.
+
+Under `up`, a login to this server also logs the browser in to MLflow and the dashboard.
 """
 
 from __future__ import annotations
 
+import os
 import sqlite3
 import sys
 from collections.abc import AsyncGenerator
@@ -20,6 +23,8 @@ from prefect.server.database.dependencies import set_database_config
 from prefect.settings import PREFECT_API_DATABASE_CONNECTION_URL
 from sqlalchemy import event, make_url, text
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, AsyncSessionTransaction
+
+from quorumlab.flows.services.login_gate import VARIABLE, offering_cookie
 
 
 class _Cursor(sqlite3.Cursor):
@@ -91,11 +96,25 @@ def wait_while_busy() -> None:
         set_database_config(WaitingSqlite(connection_url=url))
 
 
+def _share_login(token: str) -> None:
+    """Add `offering_cookie` to the application that Prefect's command will build."""
+    from prefect.server.api import server
+
+    create_app = server.create_app
+
+    def create_with_cookie(*arguments: Any, **options: Any) -> Any:
+        return offering_cookie(create_app(*arguments, **options), token)
+
+    server.create_app = create_with_cookie
+
+
 def serve(*options: str) -> None:
     """Run Prefect's server with the options of `prefect server start`."""
     from prefect.cli import app  # a temporary server does not need this slow import
 
     wait_while_busy()
+    if token := os.environ.get(VARIABLE):
+        _share_login(token)
     sys.argv = ["prefect", "server", "start", *options]
     app()
 

@@ -7,7 +7,8 @@ died, and registers new deployments. The order is:
 2. Once Prefect's server answers, `register.py` registers the deployments.
 3. Prefect's worker starts last, after Ray is ready, because the worker starts overdue flow runs at
    once.
-4. `up` waits until all services respond, and prints their addresses.
+4. `up` waits until all services respond, and prints their addresses. Those of MLflow and the
+   dashboard log a browser in (`login_gate.py`).
 
 If a service does not start, the services that this call has started are stopped. Ray is the
 exception: if it fails, the other services keep running, and experiments use worker processes
@@ -35,9 +36,27 @@ import psutil
 from rich.console import Console
 
 from quorumlab.flows.environment import prepare_environment
+from quorumlab.flows.services.login_gate import VARIABLE
 from quorumlab.flows.services.prefect_database import DATABASE_URL, prepare_database
 from quorumlab.flows.services.prefect_server import access_settings
-from quorumlab.flows.services.processes import (
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
+from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
+from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
+from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
+from quorumlab.sim_core.system.machine import locks
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.machine.processes import DETACHED
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.execution.shared_ray import (
+    RAY_LOGIN_FILE,
+    RAY_RECORD,
+    SharedRay,
+    find_shared_ray,
+)
+from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.database import DATABASE
+from quorumlab.tasks.service_processes import (
     CLIENT,
     DASHBOARD,
     HOST,
@@ -54,29 +73,14 @@ from quorumlab.flows.services.processes import (
     new_password,
     password_of,
     program_call,
+    random_password,
     read_services,
+    silence_of,
     start_time,
     stop,
     write_services,
 )
-from quorumlab.sim_core.config import TrackingConfig
-from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
-from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
-from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
-from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
-from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
-from quorumlab.sim_core.system.machine import locks
-from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
-from quorumlab.sim_core.system.machine.processes import DETACHED
-from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.execution.shared_ray import (
-    RAY_LOGIN_FILE,
-    RAY_RECORD,
-    SharedRay,
-    find_shared_ray,
-)
-from quorumlab.tasks.mlflow.client import mlflow_client
-from quorumlab.tasks.mlflow.database import DATABASE
+from quorumlab.tasks.service_tokens import token_of, with_token
 
 POOL = "quorumlab"
 REPORT = "project: "
@@ -93,6 +97,7 @@ PAGES = {
     DASHBOARD: "watch progress and compare results",
     RAY: "see which experiments use the CPUs (click Jobs)",
 }
+WITH_LOGIN = (MLFLOW, DASHBOARD)
 START_SECONDS = 180.0
 LOG_LINES = 8
 
@@ -130,17 +135,29 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
             del running[WORKER]
         if find_shared_ray(workspace.folder) is None:  # the workspace has moved
             running.pop(RAY, None)
+        password = password_of(workspace.folder) or new_password(workspace.folder)
+        for name in WITH_LOGIN:
+            if name in running and not _asks_for(running[name], token_of(password)):
+                del running[name]
         stop(service for service in recorded if service.name not in running)
         already_running = list(running.values())
         try:
-            _start_all(workspace, running, {RAY: RAY_PORT, **ports}, console)
+            _start_all(workspace, running, {RAY: RAY_PORT, **ports}, password, console)
         except BaseException:
             stop(service for service in running.values() if service not in already_running)
             write_services(workspace, already_running)
             if all(service.name != RAY for service in already_running):
                 _forget_ray(workspace.folder)
             raise
-    _print_addresses(workspace.folder, running, console)
+    _print_addresses(workspace.folder, running, token_of(password), console)
+
+
+def _asks_for(service: Service, token: str) -> bool:
+    """Return whether a service was started with this token, and not with another one or none."""
+    try:
+        return psutil.Process(service.pid).environ().get(VARIABLE) == token
+    except psutil.NoSuchProcess:
+        return False
 
 
 def _can_serve_here(worker: Service, workspace: Path) -> bool:
@@ -164,11 +181,14 @@ def _can_serve_here(worker: Service, workspace: Path) -> bool:
 
 
 def _start_all(
-    workspace: Workspace, running: dict[str, Service], ports: Mapping[str, int], console: Console
+    workspace: Workspace,
+    running: dict[str, Service],
+    ports: Mapping[str, int],
+    password: str,
+    console: Console,
 ) -> None:
     """Start the missing services and wait until all respond."""
     folder = workspace.folder
-    password = password_of(folder) or new_password(folder)
     addresses: dict[str, str] = {}
     for name in (*ports, WORKER):
         first_port = ports[name] if name in ports else _worker_port(addresses[PREFECT])
@@ -281,7 +301,9 @@ def _programs(
     """Return the `Program` of each service, configured for that service's address."""
     port = {name: address.rpartition(":")[2] for name, address in addresses.items()}
     prefect_url = addresses[PREFECT]
+    login = {VARIABLE: token_of(password)}
     server = {
+        **login,
         "PREFECT_UI_API_URL": f"{prefect_url}/api",
         **access_settings(int(port[PREFECT]), password),
         DATABASE_URL: database,
@@ -303,16 +325,14 @@ def _programs(
         worker["TMPDIR"] = str(private_folder())
     start = ["quorumlab.flows.services.server_process", "--host"]
     pool = f"prefect worker start --pool {POOL} --type process --with-healthcheck".split()
-    mlflow = [
-        *("mlflow", "server", "--host", HOST, "--port", port[MLFLOW], "--workers", "1"),
-        *("--backend-store-uri", sqlite_url(folder / DATABASE)),
-        *("--artifacts-destination", str(folder / "mlartifacts")),
-    ]
+    mlflow = ["quorumlab.flows.services.mlflow_server", str(folder), port[MLFLOW]]
     return {
         PREFECT: Program([*start, HOST, "--port", port[PREFECT]], server, "/api/health"),
-        MLFLOW: Program(mlflow, {}, "/health"),
+        MLFLOW: Program(mlflow, login, "/health"),
         DASHBOARD: Program(
-            _streamlit_arguments(port[DASHBOARD]), {"QUORUMLAB_WORKSPACE": str(folder)}, "/ready"
+            _streamlit_arguments(port[DASHBOARD]),
+            {"QUORUMLAB_WORKSPACE": str(folder), **login},
+            "/ready",
         ),
         WORKER: Program(pool, worker, "/health"),
         RAY: Program(
@@ -340,25 +360,35 @@ def _streamlit_arguments(port: str) -> list[str]:
     address = ["--server.address", HOST, "--server.port", port, "--browser.serverAddress", HOST]
     if not os.environ.get("STREAMLIT_SERVER_ALLOWED_HOSTS"):  # against DNS rebinding
         address += ["--server.allowedHosts", HOST, "--server.allowedHosts", "localhost"]
-    return ["streamlit", "run", str(files("quorumlab.dashboard") / "app.py"), *address]
+    quiet = ["--logger.hideWelcomeMessage", "true"]  # its link would not log in
+    return ["streamlit", "run", str(files("quorumlab.dashboard") / "app.py"), *address, *quiet]
 
 
 def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
-    """Serve the dashboard of a workspace until it is interrupted. Streamlit prints its address.
+    """Serve the dashboard of a workspace until it is interrupted, and print a link that logs in.
 
     `port` is the first port to try. If it is in use, the next free port is taken. The workspace
-    need not exist yet.
+    need not exist yet. If it has no password, the token is valid until this command ends.
 
     Raises:
         ServiceUnavailable: no port is free.
         DashboardFailed: Streamlit does not start, or ended by itself.
     """
     workspace = folder.expanduser().absolute()
-    call = program_call(
-        _streamlit_arguments(str(free_port(port))), {"QUORUMLAB_WORKSPACE": str(workspace)}
-    )
+    free = free_port(port)
+    address = f"http://{HOST}:{free}"
+    token = token_of(password_of(workspace) or random_password())
+    variables = {"QUORUMLAB_WORKSPACE": str(workspace), VARIABLE: token}
     console.print(f"Dashboard for {workspace}. Press Ctrl-C to stop it.", soft_wrap=True)
-    exit_code = subprocess.run(**call, check=False).returncode
+    with subprocess.Popen(**program_call(_streamlit_arguments(str(free)), variables)) as server:
+        try:
+            while server.poll() is None and silence_of(f"{address}/ready"):
+                time.sleep(POLL_SECONDS)
+            if server.poll() is None:
+                console.out(with_token(address, token), highlight=False)
+            exit_code = server.wait()
+        finally:
+            server.kill()
     raise DashboardFailed(reason=f"Streamlit ended with exit code {exit_code}, see above")
 
 
@@ -377,15 +407,19 @@ def stop_services(folder: Path, console: Console) -> None:
     console.print(f"stopped: {names}" if names else "nothing was running")
 
 
-def _print_addresses(folder: Path, services: Mapping[str, Service], console: Console) -> None:
+def _print_addresses(
+    folder: Path, services: Mapping[str, Service], token: str, console: Console
+) -> None:
     has_ray = RAY in services and services[RAY].process is not None
-    lines = [
-        f"{name:<10} {services[name].address.removesuffix('/api'):<23} {purpose}"
-        for name, purpose in PAGES.items()
-        if name != RAY or has_ray
-    ]
+    lines = []
+    for name, purpose in PAGES.items():
+        if name != RAY or has_ray:
+            address = services[name].address.removesuffix("/api")
+            link = with_token(address, token) if name in WITH_LOGIN else address
+            lines += [f"{name:<10} {link}", f"{'':<10} {purpose}"]
     lines += [
         "",
+        "The links to MLflow and the dashboard log you in, so do not share them.",
         f"Prefect's password is in {folder / LOGIN_FILE}",
         *([f"Ray's token is in {folder / RAY_LOGIN_FILE}"] if has_ray else []),
         f"Logs are in {folder / 'logs'}",

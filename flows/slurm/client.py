@@ -8,9 +8,9 @@ import shutil
 import subprocess
 from collections.abc import Mapping, Sequence
 
-from quorumlab.flows.services.processes import MARKER
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.text.early_warnings import warn_early
+from quorumlab.tasks.service_processes import MARKER
 
 ENDED = (
     "BOOT_FAIL",

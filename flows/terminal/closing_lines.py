@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -13,7 +13,6 @@ from rich.markup import escape
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
-from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.analysis.records import metric_names, settings_by_label
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
@@ -29,6 +28,7 @@ from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import REPORT, Session
 
 
@@ -92,10 +92,11 @@ def closing_lines(outcome: Outcome) -> list[str]:
     return lines
 
 
-def places_of_results(outcome: Outcome, session: Session) -> str:
+def places_of_results(outcome: Outcome, session: Session, link: Callable[[str], str]) -> str:
     """Return the paths of the results, and links to the services.
 
     If the services are not running, return the command that starts them instead of the links.
+    `link` turns an address into the link that is printed.
     """
     workspace = session.workspace.folder
     lines = []
@@ -123,20 +124,21 @@ def places_of_results(outcome: Outcome, session: Session) -> str:
         pages["Prefect"] = None if is_temporary() or not url else url.removesuffix("/api")
         if pages["Prefect"] and flow_run.id:
             pages["Prefect"] = f"{pages['Prefect']}/runs/flow-run/{flow_run.id}"
-    lines += [f"{name:<12} {address}" for name, address in pages.items() if address]
+    lines += [f"{name:<12} {link(address)}" for name, address in pages.items() if address]
     if None in pages.values():
         lines.append(f"web UIs      {command_in_shell(session, 'up')}")
     return "\n".join(lines)
 
 
-def lines_after_stop(session: Session) -> str:
+def lines_after_stop(session: Session, link: Callable[[str], str]) -> str:
     """Return how many runs a stopped experiment keeps, where their results are, and how to continue."""
     counts = run_counts(session.ledger, session.name)
     lines = [f"\n{session.name} is stopped. {kept_in_words(counts)}"]
     if counts.finished:
         is_sweep = session.experiment().points[1:] and method_of(session.config).traits.is_sample
         command = command_in_shell(session, "compare" if is_sweep else "status", session.name)
-        lines.append(f"{'so far':<12} {session.pages.get(REPORT, command)}")
+        place = link(session.pages[REPORT]) if REPORT in session.pages else command
+        lines.append(f"{'so far':<12} {place}")
     lines.append(f"{'to continue':<12} {command_in_shell(session, 'resume', session.name)}")
     return "\n".join(lines)
 

@@ -9,6 +9,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import NamedTuple
 
 from rich.console import Console, RenderableType
@@ -52,6 +53,7 @@ from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import counted
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.service_tokens import token_for, with_token
 from quorumlab.tasks.session import REPORT, ProgressListener, Session
 
 MOST_ERRORS = 5
@@ -168,9 +170,17 @@ class Terminal(ProgressListener):
     def registered(self, session: Session) -> None:
         """Print the links to the pages on which the results will appear."""
         if REPORT in session.pages:
-            self.console.print(f"live     {session.pages[REPORT]}", markup=False, soft_wrap=True)
-        if not self.console.quiet and (link := live_link(session)):
+            link = self._link(session, session.pages[REPORT])
+            self.console.print(f"live     {link}", markup=False, soft_wrap=True)
+        if not self.console.quiet and (address := live_link(session)):
+            link = self._link(session, address)
             self.console.print(f"MLflow   {link}", markup=False, soft_wrap=True)
+
+    def _link(self, session: Session, address: str) -> str:
+        """Return a link that logs in, but only on a terminal: files and notebooks are kept and shared."""
+        if not self.console.file.isatty():
+            return address
+        return with_token(address, token_for(address, session.workspace.folder))
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
         """Create a progress bar per point, or a single bar if there are many points.
@@ -348,7 +358,8 @@ class Terminal(ProgressListener):
     def stopped(self, session: Session) -> None:
         """Say what is kept, and where it is. Computing the answer here would delay the stop."""
         self.display.stop()
-        self.console.print(lines_after_stop(session), markup=False, soft_wrap=True)
+        lines = lines_after_stop(session, partial(self._link, session))
+        self.console.print(lines, markup=False, soft_wrap=True)
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Show where the results are, and what to do next."""
@@ -359,7 +370,7 @@ class Terminal(ProgressListener):
             self.warn(text)
         for line in closing_lines(outcome):
             self.console.print(line, highlight=False)
-        places = places_of_results(outcome, session)
+        places = places_of_results(outcome, session, partial(self._link, session))
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
         for step in outcome.conclusion.next_steps:
             command = f" {command_in_shell(session, *step.command)}" if step.command else ""

@@ -25,6 +25,7 @@ from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.mlflow.connections import keeping_connections
 from quorumlab.tasks.mlflow.database import DATABASE, FILES, provide_database
+from quorumlab.tasks.service_tokens import token_for
 
 if TYPE_CHECKING:  # importing mlflow takes seconds
     from mlflow import MlflowClient
@@ -46,7 +47,8 @@ CAUSES = {
     r"SSLError": "it does not speak TLS as expected. Check for http or https in its address",
     r"too many 5\d\d|error code 50[234]": "the server answers with errors. See its log",
     r"Max retries exceeded": "the server does not answer",
-    r"error code 401|UNAUTHENTICATED": "login required. Set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD",
+    r"error code 401|UNAUTHENTICATED": "login required. Set MLFLOW_TRACKING_USERNAME and "
+    "MLFLOW_TRACKING_PASSWORD, or MLFLOW_TRACKING_TOKEN",
     FORBIDDEN: "your login lacks the permission (status 403). If another user has an experiment of this "
     "name there, ask for the permission EDIT, or set tracking.prefix=YOUR_NAME/ to get your own",
 }
@@ -147,13 +149,22 @@ def mlflow_client(
                         with direct_client(pooled_address, workspace / DATABASE) as client:
                             yield client
             else:
-                yield MlflowClient(tracking_uri=address)
+                yield MlflowClient(tracking_uri=_with_own_login(address, workspace))
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
         reason = without_logins(_cause(error))
         raise failure(place=without_logins(address), reason=reason) from error
     finally:
         for logger, level in levels.items():  # the calling program may use MLflow too
             logger.setLevel(level)
+
+
+def _with_own_login(address: str, workspace: Path) -> str:
+    """Add the login to the address of the server that `up` has started for this workspace.
+
+    MLflow's variables are not used for this, because a model that starts meanwhile would inherit them.
+    """
+    token = token_for(address, workspace)
+    return address.replace("//", f"//quorumlab:{token}@", 1) if token else address
 
 
 def _cause(error: Exception) -> str:

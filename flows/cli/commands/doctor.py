@@ -23,7 +23,6 @@ from rich.table import Table
 from quorumlab.flows.clean_up import MEGABYTE, unfinished_files
 from quorumlab.flows.services.prefect_database import provide_database
 from quorumlab.flows.services.prefect_server import TemporaryServer
-from quorumlab.flows.services.processes import is_free, silence_of, use_services
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import (
@@ -47,6 +46,7 @@ from quorumlab.sim_core.system.folders.workspace import (
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.execution.shared_ray import find_shared_ray
 from quorumlab.tasks.monitoring.utilisation import here
+from quorumlab.tasks.service_processes import is_free, silence_of, use_services
 
 GIGABYTE = 1 << 30
 RAY_SECONDS = 60

@@ -22,7 +22,6 @@ from types import FrameType
 from rich.console import Console
 
 from quorumlab.flows.launch import launch_study
-from quorumlab.flows.services.processes import read_services
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.allocation import executor_on_nodes, memory_of_the_job
 from quorumlab.flows.slurm.array import submitted_array
@@ -48,6 +47,7 @@ from quorumlab.sim_core.system.folders.host_lock import (
 )
 from quorumlab.sim_core.system.folders.workspace import open_workspace, remember_ledger
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
+from quorumlab.tasks.service_processes import read_services
 from quorumlab.tasks.session import Session
 
 REPORT_SECONDS = 2.0

@@ -39,7 +39,6 @@ from quorumlab.flows.cli.commands.run import (
 from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
-from quorumlab.flows.services.processes import PREFECT, address_of, use_services
 from quorumlab.flows.slurm.jobs import active_jobs
 from quorumlab.flows.stored_settings import stored_config, stored_experiment
 from quorumlab.sim_core.config import TrackingConfig
@@ -67,6 +66,7 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.workspace import existing_workspace
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.messenger import end_left_runs
+from quorumlab.tasks.service_processes import PREFECT, address_of, use_services
 
 if TYPE_CHECKING:  # importing Prefect takes seconds
     from quorumlab.tasks.prefect.flow_run_states import Record

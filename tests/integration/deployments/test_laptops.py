@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from quorumlab.flows.services.processes import start_time
 from quorumlab.tasks.execution import shared_ray
+from quorumlab.tasks.service_processes import start_time
 from tests.support.docs.pages import ROOT
 
 

@@ -21,11 +21,11 @@ from quorumlab.flows.deployed.prefect_flow import call_flow, experiment
 from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
-from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.folders.workspace_identity import provide_identity
 from quorumlab.tasks.prefect.flow_run_states import open_records, was_cancelled
+from quorumlab.tasks.service_processes import PREFECT, Service, start_time, write_services
 from tests.support.commands.inline import QUICK
 from tests.support.commands.program import call_prefect
 from tests.support.commands.warm import run_process

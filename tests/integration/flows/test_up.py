@@ -10,7 +10,7 @@ import subprocess
 import httpx
 import pytest
 
-from quorumlab.flows.services import processes
+from quorumlab.tasks import service_processes
 from tests.support.commands.program import PATIENCE_SECONDS, Program
 from tests.support.services.ports import free_port
 from tests.support.services.workspace_services import Services, processes_of
@@ -51,7 +51,7 @@ def test_experiment_is_shown_by_prefect_and_mlflow(services: Services) -> None:
     named = {"flow_runs": {"name": {"any_": ["shown"]}}}
     (run,) = services.ask("POST", "flow_runs/filter", named).json()
     assert run["state"]["type"] == "COMPLETED"
-    mlflow = f"{services.entries['MLflow']['address']}/api/2.0/mlflow"
+    mlflow = f"{services.mlflow}/api/2.0/mlflow"
     experiments = httpx.post(f"{mlflow}/experiments/search", json={"max_results": 10}).json()
     wanted = {
         "experiment_ids": [found["experiment_id"] for found in experiments["experiments"]],
@@ -59,6 +59,18 @@ def test_experiment_is_shown_by_prefect_and_mlflow(services: Services) -> None:
     }
     runs = httpx.post(f"{mlflow}/runs/search", json=wanted).json()["runs"]
     assert len(runs) == 1 + 1, "one for the point and one for the experiment"
+
+
+@pytest.mark.nightly
+def test_up_replaces_servers_that_have_another_password(services: Services) -> None:
+    file = services.program.workspace / "prefect.password"
+    os.kill(services.entries["Prefect"]["pid"], signal.SIGKILL)
+    file.unlink()
+    again = services.up()
+    for name in ("MLflow", "dashboard"):
+        assert services.link(name) in again.stdout
+        with httpx.Client(follow_redirects=True, timeout=PATIENCE_SECONDS) as browser:
+            assert browser.get(services.link(name)).is_success
 
 
 @pytest.mark.nightly
@@ -77,12 +89,14 @@ def test_second_up_replaces_what_has_died(services: Services) -> None:
 def test_only_processes_of_a_dead_service_are_killed_if_its_id_is_reused(
     is_ours: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(processes, "STOP_SECONDS", 0)
+    monkeypatch.setattr(service_processes, "STOP_SECONDS", 0)
     monkeypatch.setenv("QUORUMLAB_SERVICE_LOG", "our.log" if is_ours else "other.log")
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "start_new_session": True}
     script = "(echo ready; read line; echo $line) <&0 &"
     with subprocess.Popen(["bash", "-c", script], text=True, **pipes) as leader:
         leader.stdout.readline()
         leader.wait()
-        processes.stop([processes.Service("worker", leader.pid, 1.0, "", "", "our.log")])
+        service_processes.stop(
+            [service_processes.Service("worker", leader.pid, 1.0, "", "", "our.log")]
+        )
         assert leader.communicate("alive\n")[0] == ("" if is_ours else "alive\n")

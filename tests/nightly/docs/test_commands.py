@@ -121,7 +121,10 @@ def test_dashboard_starts_alone(tmp_path: Path) -> None:
     shell, port = Shell(tmp_path), free_port()
     shell.run("quorumlab run profile=edge simulation.steps=5")
     with shell.serve(f"{command} --port {port}", ready="grep http:// server-*.log"):
-        assert httpx.get(f"http://127.0.0.1:{port}", trust_env=False, timeout=60).is_success
+        link = shell.run("grep -h http:// server-*.log").strip()
+        with httpx.Client(trust_env=False, timeout=60, follow_redirects=True) as browser:
+            assert browser.get(f"http://127.0.0.1:{port}").status_code == httpx.codes.UNAUTHORIZED
+            assert browser.get(link).is_success
 
 
 def test_commands_in_tables_and_sentences_work(program: Program) -> None:

@@ -25,9 +25,11 @@ TITLES = ("Experiments", "Live", "Network", "Ledger", "Compare", "Benchmarks", "
 class Dashboard:
     """A browser window on the dashboard."""
 
-    def __init__(self, page: Page, address: str) -> None:
+    def __init__(self, page: Page, link: str) -> None:
         self.page = page
-        self.address = address
+        self.address, _, query = link.partition("/?")
+        if query:
+            page.request.get(link)  # it shares the browser's cookies
         self.foreign: list[str] = []
         """Requests to other servers."""
         page.on("request", self._note)

@@ -24,7 +24,7 @@ EXPERIMENT = (
 
 @contextmanager
 def served(program: Program, port: int | None = None) -> Iterator[str]:
-    """Yield the URL of a dashboard on the program's workspace, then interrupt it."""
+    """Yield the printed link to a dashboard on the program's workspace, then interrupt it."""
     process = program.start("dashboard", "--port", str(port or free_port()))
     assert process.stdout is not None
     try:

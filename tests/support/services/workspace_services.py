@@ -12,6 +12,7 @@ from typing import Any
 import httpx
 import psutil
 
+from quorumlab.tasks.service_tokens import token_of, with_token
 from tests.support.commands.program import PATIENCE_SECONDS, Program, call_prefect
 
 ENDS = {"COMPLETED", "FAILED", "CRASHED", "CANCELLED"}
@@ -44,6 +45,15 @@ class Services:
         """Name and password of the Prefect server."""
         name, password = (self.program.workspace / "prefect.password").read_text().split(":")
         return name, password.strip()
+
+    def link(self, name: str) -> str:
+        """Return the link that logs a browser in to MLflow or the dashboard."""
+        return with_token(self.entries[name]["address"], token_of(":".join(self.password)))
+
+    @property
+    def mlflow(self) -> str:
+        """MLflow's address, with the login for a client."""
+        return self.entries["MLflow"]["address"].replace("//", f"//{':'.join(self.password)}@")
 
     def processes(self, name: str) -> list[psutil.Process]:
         """Return the processes of a service."""

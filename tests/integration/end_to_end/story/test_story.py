@@ -66,6 +66,7 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
     picture("answer")
     page.goto("about:blank")  # or a request of Prefect's page would count as the dashboard's
+    # The login to Prefect counts for the dashboard too.
     dashboard = Dashboard(page, services.entries["dashboard"]["address"])
     page.goto(f"{dashboard.address}/?experiment=Two-quotas")
     expect(page.get_by_text("10 of 10 runs finished")).to_be_visible()
@@ -105,15 +106,13 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
     assert flow_run["name"] == night
     report = (project.workspace / "experiments" / night / "report.html").read_text()
     assert report.index(f"{night}: worse") < report.index("<header>")
-    client = MlflowClient(services.entries["MLflow"]["address"])
+    client = MlflowClient(services.mlflow)
     group = client.get_experiment_by_name("example").experiment_id
     (worse,) = client.search_runs([group], f"run_name = '{night}'")
     assert worse.info.status == "FAILED"
     assert worse.data.tags["mlflow.note.content"].startswith("**Worse.** Since ")
     assert night in run(project, "accept", night)
-    with httpx.Client(
-        base_url=f"{services.entries['MLflow']['address']}/api/2.0/mlflow", timeout=60
-    ) as mlflow:
+    with httpx.Client(base_url=f"{services.mlflow}/api/2.0/mlflow", timeout=60) as mlflow:
         group = mlflow.get("experiments/get-by-name?experiment_name=example").json()["experiment"]
         question = {
             "experiment_ids": [group["experiment_id"]],
@@ -123,7 +122,7 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
     assert "data/growth.csv changed" in str(accepted["data"]["tags"])
     assert accepted["info"]["status"] == "FINISHED"
     assert "Worse" not in client.get_run(worse.info.run_id).data.tags["mlflow.note.content"]
-    assert lost_in_mlflow(MlflowClient(services.entries["MLflow"]["address"]), "night") == []
+    assert lost_in_mlflow(MlflowClient(services.mlflow), "night") == []
     assert lost_in_flow_run(partial(services.ask, "POST"), flow_run["id"], "night") == []
 
 
@@ -136,8 +135,7 @@ def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, servi
         (found,) = client.search_runs([group], wanted)
         return found.info
 
-    address = services.entries["MLflow"]["address"]
-    client = MlflowClient(address)
+    client = MlflowClient(services.mlflow)
     small, large = strict_point("small"), strict_point("large", "parameters.boats=30")
     client.set_tag(small.run_id, "decision", "adopted")
     client.log_text(small.run_id, "Agreed.", "minutes.txt")
@@ -147,7 +145,7 @@ def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, servi
     assert client.get_run(small.run_id).data.tags["mlflow.source.git.commit"] == commit.strip()
     assert lost_in_mlflow(client, "study") == []
     runs, groups = json.dumps([small.run_id, large.run_id]), json.dumps([small.experiment_id])
-    page.goto(f"{address}/#/compare-runs?runs={runs}&experiments={groups}")
+    page.goto(f"{services.link('MLflow')}#/compare-runs?runs={runs}&experiments={groups}")
     for row in ("boats 20 30", "quota 4.0 4.0", "decision adopted", commit.strip()):
         expect(page.get_by_role("row", name=row)).to_be_attached()
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import httpx
 import psutil
 import pytest
+from mlflow import MlflowClient
 
 from quorumlab.dashboard.components import links
 from quorumlab.flows.config.compose import compose_experiment
@@ -76,12 +77,54 @@ def test_dashboard_listens_on_the_loopback_and_lets_no_foreign_page_in(services:
         "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==",
     }
     codes = []
-    foreign = {"Origin": "http://evil.example"}
-    for own in ({"Origin": address}, foreign, foreign | {"Host": "evil.example"}):
+    login = {"Authorization": f"Bearer {':'.join(services.password)}"}
+    foreign = login | {"Origin": "http://evil.example"}
+    anonymous = {"Origin": address}
+    for own in (anonymous | login, anonymous, foreign, foreign | {"Host": "evil.example"}):
         headers = upgrade | own
         with httpx.stream("GET", f"{address}/_stcore/stream", headers=headers) as reply:
             codes.append(reply.status_code)
-    assert codes == [httpx.codes.SWITCHING_PROTOCOLS, *[httpx.codes.FORBIDDEN] * 2]
+    assert codes == [httpx.codes.SWITCHING_PROTOCOLS, *[httpx.codes.FORBIDDEN] * 3]
+
+
+@pytest.mark.parametrize(
+    ("name", "request_line"),
+    [
+        ("MLflow", "GET /"),
+        ("MLflow", "GET /api/2.0/mlflow/experiments/search?max_results=1"),
+        ("MLflow", "POST /ajax-api/2.0/mlflow/runs/delete"),
+        ("MLflow", "GET /api/2.0/mlflow-artifacts/artifacts"),
+        ("MLflow", "GET /get-artifact"),
+        ("MLflow", "POST /graphql"),
+        ("dashboard", "GET /live"),
+        ("dashboard", "GET /media/report.html"),
+    ],
+)
+def test_results_need_the_password_of_the_workspace(services, name, request_line):
+    method, path = request_line.split()
+    answer = httpx.request(method, services.entries[name]["address"] + path)
+    assert answer.status_code == httpx.codes.UNAUTHORIZED
+
+
+def test_commands_log_in_to_mlflow_and_store_no_token(services, monkeypatch):
+    workspace = services.program.workspace
+    address = services.entries["MLflow"]["address"]
+    with httpx.Client(follow_redirects=True, timeout=PATIENCE_SECONDS) as browser:
+        for name in ("MLflow", "dashboard"):
+            assert browser.get(services.link(name)).is_success
+    small = ("+study=example", "experiment.replicates=2", "simulation.steps=5")
+    quick = ("orchestrator=none", "output.plots=false", "executor=inline", "validation=off")
+    server = ("tracking=mlflow_server", f"tracking.uri={address}", "tracking.prefix=served/")
+    done = services.program.run("run", *small, *quick, *server, "experiment.name=served")
+    assert f"{address}/#/experiments/" in done.stdout, done.stderr
+    monkeypatch.setenv("MLFLOW_TRACKING_TOKEN", ":".join(services.password))
+    client = MlflowClient(address)
+    group = client.get_experiment_by_name("served/example").experiment_id
+    (whole,) = client.search_runs([group], "run_name = 'served'")
+    assert "report.html" in {file.path for file in client.list_artifacts(whole.info.run_id)}
+    token = services.link("MLflow").rpartition("=")[2]
+    assert token not in done.stdout + done.stderr
+    assert files_with(token, workspace) == []
 
 
 def test_another_project_cannot_take_over_a_running_worker(services, tmp_path, monkeypatch):

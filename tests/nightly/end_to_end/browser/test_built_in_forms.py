@@ -13,12 +13,13 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Page, expect
 
-from quorumlab.flows.services.processes import DASHBOARD, PREFECT, address_of, password_of
+from quorumlab.tasks.service_processes import DASHBOARD, PREFECT, address_of, password_of
 from tests.support.browser.dashboard_pages import TITLES, Dashboard
 from tests.support.browser.fixtures import serve
 from tests.support.browser.prefect_pages import Form, log_in, open_answer
 from tests.support.commands.installed import install
 from tests.support.commands.program import Program
+from tests.support.services.workspace_services import Services
 
 NAME = "poisoners"
 Picture = Callable[[str], None]
@@ -85,7 +86,7 @@ def fill_in(form: Form, page: Page) -> None:
 
 
 def test_dashboard_shows_the_workspace(services: Program, page: Page) -> None:
-    dashboard = Dashboard(page, str(address_of(services.workspace, DASHBOARD)))
+    dashboard = Dashboard(page, Services(services, ()).link(DASHBOARD))
     for title in TITLES:
         dashboard.open(title)
     page.goto(f"{dashboard.address}/?experiment=quickstart")  # the newest may be a scheduled one

@@ -10,6 +10,7 @@ from playwright.sync_api import Page, expect
 
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from tests.support.commands.program import Program
+from tests.support.services.workspace_services import Services
 
 MODEL = """
 import mesa
@@ -57,7 +58,7 @@ def test_points_of_one_sweep_and_of_two_are_compared(
     page.add_locator_handler(
         page.get_by_role("button", name="Got it"), lambda button: button.click()
     )
-    page.goto(address)
+    page.goto(Services(services, ()).link("MLflow"))
     page.get_by_role("button", name="Close", exact=True).first.click()  # MLflow's assistant
 
     page.get_by_text("Model training").first.click()

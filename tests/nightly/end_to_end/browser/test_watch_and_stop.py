@@ -85,7 +85,7 @@ def test_study_is_changed_watched_cancelled_and_continued(project, page, picture
         assert time.monotonic() < end
         time.sleep(1)
 
-    dashboard = Dashboard(page, services.entries["dashboard"]["address"])
+    dashboard = Dashboard(page, services.link("dashboard"))
     page.goto(f"{dashboard.address}/live?experiment=Longer-intervals")
     report = dashboard.report
     expect(report.get_by_text("Provisional answer")).to_be_visible()
@@ -132,7 +132,7 @@ def test_worse_night_leads_its_pages(project, page, picture):
     night()
     (services.program.folder / "depot.py").write_text(MODEL.replace("YIELD = 1.0", "YIELD = 0.8"))
     name = night()
-    dashboard = Dashboard(page, services.entries["dashboard"]["address"])
+    dashboard = Dashboard(page, services.link("dashboard"))
     dashboard.open("Experiments")
     expect(page.get_by_text("stock is worse than before at all 6 points")).to_be_in_viewport()
     picture("experiments")

@@ -79,7 +79,7 @@ def test_tutorial_leads_to_a_verdict_in_mlflow(project, services):
     with (project.folder / "model.py").open("a") as file:
         file.write(f"\n\n{TRUSTING}\n")
     assert_output_is_shown(TUTORIAL, output + run(project, *SWEEP))
-    client = MlflowClient(services.entries["MLflow"]["address"])
+    client = MlflowClient(services.mlflow)
     groups = [each.experiment_id for each in client.search_experiments()]
     (found,) = client.search_runs(groups, "run_name = 'trust'")
     assert "trusting is better" in found.data.tags["mlflow.note.content"]

@@ -15,6 +15,7 @@ from quorumlab.flows.archive.privacy import is_secret
         ("program: bash m.sh --api-key madeUp12345", True),
         ("program: bash m.sh --api-key $KEY", False),
         ("token: madeup00madeup00madeup", True),
+        ("MLflow     http://127.0.0.1:5000/?token=" + "0a" * 16, True),
         ("machine example.org login a password b", True),
         ("token = next_token_of_the_ring_2", False),
         ("password = read_password", False),

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from quorumlab import UserError
-from quorumlab.flows.services.processes import password_of
 from quorumlab.flows.services.project_deployments import project_deployments, read_prefect_yaml
+from quorumlab.tasks.service_processes import password_of
 from tests.support.commands.projects import write
 
 CLEAN = (

@@ -16,7 +16,7 @@ from quorumlab.flows.services.mlflow_pages import _login
         ),
     ],
 )
-def test_header_follows_the_variables_of_mlflow(monkeypatch, variables, expected):
+def test_header_follows_the_variables_of_mlflow(monkeypatch, tmp_path, variables, expected):
     for name in ("USERNAME", "PASSWORD", "TOKEN"):
         monkeypatch.setenv(f"MLFLOW_TRACKING_{name}", variables.get(name, ""))
-    assert _login().get("Authorization") == expected
+    assert _login("http://127.0.0.1:1", tmp_path).get("Authorization") == expected

@@ -9,14 +9,14 @@ import psutil
 import pytest
 
 from quorumlab.flows.services.prefect_server import begin_server, is_temporary, use_server
-from quorumlab.flows.services.processes import (
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.tasks.service_processes import (
     PREFECT,
     Service,
     read_services,
     start_time,
     write_services,
 )
-from quorumlab.sim_core.system.folders.workspace import Workspace
 from tests.support.commands.inline import call
 
 
