@@ -37,6 +37,13 @@ class Project:
             for each in last
         ]
 
+    def check(self, model, *overrides):
+        """Do what a command does to refuse a point before the runs."""
+        with chdir(self.folder):
+            chosen = [*choose_model(model, self.python), f"workspace={self.folder}/workspace"]
+            spec = plan_runs(*compose_experiment([*chosen, *overrides])).runs[0].spec
+            spec.model.check(spec.config)
+
     def run(self, model, *overrides, **options):
         return self.runs(model, *overrides, n=1, **options)[0]
 

@@ -52,7 +52,7 @@ def project(tmp_path_factory):
 )
 def test_value_that_cannot_work_is_refused(project, model, override, message):
     with pytest.raises(ConfigurationError, match=message) as refusal:
-        project.run(model, f"parameters.{override}")
+        project.check(model, f"parameters.{override}")
     assert refusal.value.key == f"parameters.{override.partition('=')[0]}"
 
 
@@ -68,17 +68,20 @@ def test_value_that_cannot_work_is_refused(project, model, override, message):
     ],
 )
 def test_value_that_is_meant_arrives(project, overrides, arguments):
+    project.check("m.py:flu", *overrides.split())
     run = project.run("m.py:flu", *overrides.split(), is_checked=True)
     assert run.metrics == {"result": len(repr(arguments))}
     assert not warnings_of(run)
 
 
 def test_annotation_allows_a_string(project):
-    run = project.run("m.py:annotated", "parameters.masks=auto", "parameters.beds=1-4")
-    assert run.metrics == {"result": len("auto1-4")}
+    arguments = "m.py:annotated", "parameters.masks=auto", "parameters.beds=1-4"
+    project.check(*arguments)
+    assert project.run(*arguments).metrics == {"result": len("auto1-4")}
 
 
 def test_name_that_the_code_never_mentions_is_passed_on_with_a_note(project):
+    project.check("m.py:passes_on", "parameters.rel_tol=0.1")
     run = project.run("m.py:passes_on", "parameters.rel_tol=0.1")
     assert run.metrics == {"result": 1}
     assert "does not mention parameters.rel_tol" in warnings_of(run)

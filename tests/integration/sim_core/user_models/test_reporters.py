@@ -9,7 +9,7 @@ import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.registered import refuse_untrusted
-from quorumlab.sim_core.errors import QuorumlabError, ConfigurationError, ModelFailed
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.pool import loaded_model_of

@@ -193,5 +193,3 @@ def test_fit_without_noise_says_whether_more_runs_would_narrow_it():
     )
     assert found.estimates[2].sd > 2 * 0.008  # the standard error of least squares
     assert "more runs would still narrow" in found.warnings[0]
-
-
