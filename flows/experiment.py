@@ -32,6 +32,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import NoReturn
 
+from quorumlab.flows.earlier_release import for_this_release
 from quorumlab.flows.failed_extension import extension_failed, way_back
 from quorumlab.flows.lost_tables import restore_lost_tables
 from quorumlab.flows.services.experiment_pages import experiment_pages
@@ -55,7 +56,7 @@ from quorumlab.tasks.mlflow.messenger import ending_left_runs
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
-from quorumlab.tasks.plan import early_title_doubts, plan_experiment, renewed
+from quorumlab.tasks.plan import early_title_doubts, plan_experiment
 from quorumlab.tasks.publish import publish, publish_ahead
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
@@ -100,8 +101,7 @@ def unchecked_plan(config: ExperimentConfig, points: Sequence[Point]) -> NamedPl
 
     The name of the experiment is not yet checked against the ledger.
     """
-    # The settings may have been stored by an older release.
-    config, points = renewed(config, points)
+    config, points = for_this_release(config, points)
     return NamedPlan(config, points, plan_experiment(config, points))
 
 

@@ -33,6 +33,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
+from quorumlab.flows.earlier_release import for_this_release
 from quorumlab.flows.environment import (
     TABLES_FOLDER,
     is_in_flow,
@@ -66,7 +67,7 @@ from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.groups import expect_callers_place
 from quorumlab.tasks.name import NamedPlan, name_plan
-from quorumlab.tasks.plan import plan_experiment, renewed
+from quorumlab.tasks.plan import plan_experiment
 
 if TYPE_CHECKING:
     from quorumlab.flows.slurm.jobs import Job
@@ -111,8 +112,7 @@ def prepare(
         UserError: a point, a data file, the workspace or the name cannot be used.
     """
     _expect_system(config)
-    # The settings may have been stored by an older release.
-    config, points = renewed(config, points)
+    config, points = for_this_release(config, points)
     config = ProjectVersions.of(load_model(config.model)).continued(config, points)
     plan = plan_experiment(config, points)
     if config.tracking.kind != "off":

@@ -62,18 +62,14 @@ def plan_experiment(
 def renewed(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, Sequence[Point]]:
-    """If an earlier release stored the model's settings, convert them to their current form.
-
-    Return the configuration and points unchanged if their settings are already current.
-    """
+    """Convert the settings that an earlier release has stored into those of a new experiment."""
     model = Preparation.of(load_model(config.model))
     stored = config.model_dump(mode="json")
     with planning_cache(config.workspace):
-        if (base := model.renewed(stored)) == stored:
-            return config, points
+        base = model.renewed(stored)
         point_settings = [model.renewed(stored | point.settings) for point in points]
     return config.with_settings(base), [
-        point.model_copy(update={"settings": {k: v for k, v in values.items() if v != base[k]}})
+        point.model_copy(update={"settings": {k: v for k, v in values.items() if v != base.get(k)}})
         for point, values in zip(points, point_settings, strict=True)
     ]
 

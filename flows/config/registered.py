@@ -61,6 +61,7 @@ FROM_FORMS = {
     "resources",
     "code",
     "frozen",
+    "stamp",
     "extendable",
     "seeding",
     "seed_is_given",
@@ -416,7 +417,9 @@ def _has_own_binding(settings: dict[str, Any]) -> bool:
     if not settings.get("binding"):
         return True
     expected = Preparation.of(load_model(settings["model"])).complete(settings)["binding"]
-    return all(settings["binding"][key] == expected[key] for key in expected.keys() - FOR_READERS)
+    return all(
+        settings["binding"].get(key) == expected[key] for key in expected.keys() - FOR_READERS
+    )
 
 
 def _settings(config: ExperimentConfig, points: Iterable[Point]) -> list[dict[str, Any]]:

@@ -15,7 +15,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
-from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.analysis.courses import Course
@@ -33,6 +32,7 @@ from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.config.outcomes import definitions_in
 from quorumlab.sim_core.config.titles import SECTION as TITLES
+from quorumlab.sim_core.ledger.releases import EARLIER_RELEASE, is_before_0_8
 from quorumlab.sim_core.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, directed, from_json
@@ -42,7 +42,6 @@ from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
-from quorumlab.sim_core.runs.point_maker import cut_short
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -331,15 +330,10 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
         yield Doubt("unfinished", text, (name,))
     model = Provenance.of(stored_model(config["model"]))
     yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
-    ended = [row for row in rows if row.has_result]
-    if ended:
-        oldest = min(ended, key=attrgetter("id"))
-        yield from model.caveats_of_metrics(config, oldest.details, (row.metrics for row in ended))
+    if not model.is_current(config) and is_before_0_8(experiment.environment):
+        yield EARLIER_RELEASE
     seeded = SingleSeed.of(stored_model(config["model"]))
     yield from seeded.shared_seed_doubts(_seeds_of_points(experiment, rows))
-    if labels := cut_short(config, experiment.points):
-        text = "an earlier release gave too few steps to {subjects}, so those results are wrong"
-        yield Doubt("cut-short", text, tuple(labels), "Repeat the command that started it.")
     shared = shared_seed_doubt(config)
     details = (model.details_for(_settings_of(experiment, row.point), row.details) for row in rows)
     if shared and not any(run_details.get("uses_no_randomness") for run_details in details):

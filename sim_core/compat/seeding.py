@@ -1,7 +1,6 @@
 """Experiments from before 0.3.0, which gave all generators of a Python model the same seed.
 
-A Python model that gets a seed does not reuse their runs, because neither its source nor a trial shows
-whether it draws from more than one generator. Commands keep their keys.
+`replay` seeds their runs in that way.
 """
 
 from __future__ import annotations
@@ -10,14 +9,6 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from quorumlab.sim_core.text.doubts import Doubt
-
-TWIN_STREAMS = Doubt(
-    "twin-streams",
-    "These runs are from before quorumlab 0.3.0, which gave all of a model's random generators the "
-    "same seed. If the model uses more than one, the results may be wrong",
-    advice="To find out: quorumlab replay RUN",
-)
 IN_PYTHON = re.compile(r"(.*\.py|[\w.]+):[\w.]+")
 """A function or class. Commands and programs seed themselves."""
 

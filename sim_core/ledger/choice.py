@@ -10,9 +10,8 @@ of these that applies is taken:
    for, keeps the rows that `ledger.detail` asks for, and the model agrees (`can_reuse`): a user's
    model refuses if the run has used a file that differs in this experiment's version. A result that
    the experiment does not have yet must also be undamaged and pass `can_share`, for which a user's
-   model checks that its tables are whole, that its input files are unchanged, and that no known fault
-   of an earlier release concerns it. A result that it has
-   already is spared those checks, so that a finished experiment stays as it is. The settings under
+   model checks that its tables are whole, that its input files are unchanged, and that it has the
+   current stamp. A result that it has already is spared those checks, so that a finished experiment stays as it is. The settings under
    `limits` play no part, because they bound the work of a command, and reuse is no work.
 2. **Wait** (`to_wait_for`), if a living command of another experiment is simulating steps that the
    run needs.
@@ -71,12 +70,8 @@ def _can_share(spec: RunSpec, attempt: Attempt, result: Result) -> bool:
         workspace := getattr(spec.config, "workspace", None)
     ) is None:  # the model keeps no files there
         return True
-    provenance = Provenance.of(spec.model)
-    # An attempt that was claimed only once has been neither interrupted nor extended.
-    if attempt.epoch > 1 and not provenance.can_share_resumed(spec.config, result.details):
-        return False
     folder = RunFiles(workspace.expanduser()).of(spec.run_key, spec.steps, attempt.number)
-    return provenance.can_share(spec.config, result.details, folder)
+    return Provenance.of(spec.model).can_share(spec.config, result.details, folder)
 
 
 def is_own_result(spec: RunSpec, attempt: Attempt) -> bool:

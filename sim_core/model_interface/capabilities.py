@@ -77,7 +77,7 @@ class Preparation(Capability):
         return values
 
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Return stored settings with what an older release did not store, before they are resumed."""
+        """Return the stored settings of an earlier release as today's `complete` would make them."""
         return values
 
     def declared_metrics(self, config: Any) -> Mapping[str, Metric] | None:

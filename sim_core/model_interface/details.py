@@ -25,14 +25,12 @@ class Details(TypedDict, total=False):
     last_collected: dict[str, float]  # as last collected, if the metrics were read steps later
     warnings: list[Any]  # sentences, or the JSON of a `Doubt`
     doubts: dict[str, Any]  # about parameters, by name
-    checkpoint_format: int  # of a stepped class; see `user_models.restored`
     # Files
     used: Mapping[str, Any]  # what the run used of its version; see `versions.use.UsedFiles`
     inputs: dict[str, str]  # hashes of the files that it used beyond the version
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     empty_tables: list[str]
-    readers: int  # the version of the readers of results, see `user_models.misread`
     # Of the one run that is checked
     reproducible: bool
     gets_no_seed: bool

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path, PureWindowsPath
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
@@ -78,8 +78,8 @@ class Provenance(Capability):
         """Return whether a further experiment may get a stored result, whose files are in `folder`."""
         return True
 
-    def can_share_resumed(self, settings: Any, details: Stored) -> bool:
-        """Return whether a further experiment may get a result whose run may have been resumed."""
+    def is_current(self, config: Stored) -> bool:
+        """Return False for settings from a release whose runs may differ from today's."""
         return True
 
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
@@ -100,12 +100,6 @@ class Provenance(Capability):
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt | str]:
         """Return warnings about a whole experiment, given the `Progress.details` of its runs."""
-        return ()
-
-    def caveats_of_metrics(
-        self, config: Stored, details: Stored, metrics: Iterable[Collection[str]]
-    ) -> Sequence[Doubt]:
-        """Return warnings, given the details of the oldest result, and the names of each result's metrics."""
         return ()
 
 

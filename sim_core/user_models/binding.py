@@ -16,16 +16,14 @@ A Mesa model that collects at the start of its `step()` gets a binding such as
     Binding(kind="steps", seed_parameter="rng", stop_when="not running",
             source="collectors", read_again=("datacollector",), ...)
 
-The binding as a whole is no part of a run's key, so that stored runs keep their keys when detection
-improves. Two fields do affect the key (see `External.identity` in `model.py`):
+The binding as a whole is no part of a run's key, because it follows from the code and the settings.
+If you change a guess, raise the stamp (`stamp.py`). These fields do affect the key (see
+`External.identity` in `model.py`):
 
-- `corrections` names the guesses that an earlier release may have got wrong for this model. They enter
-  the key, so that possibly wrong results are not reused.
+- `stop_when`, `read_again` and `extras` may rest on the trial, which can show more at one point than at
+  another. They enter the key.
 - `confirmed` names settings that only repeat what would have been guessed. They are left out of the
   key, so that writing a guess down does not repeat the runs.
-
-A model that changes its values both before and after it collects them gets a correction in any case,
-because only the old guess could tell whether it was read correctly.
 """
 
 from __future__ import annotations
@@ -46,7 +44,7 @@ Source = Literal["metrics", "collectors", "recorder", "step", "attributes"]
 LIKE_A_SEED = re.compile(r"(?!(?:n|num|number)_)(.*_)?seed\d*", re.IGNORECASE)
 """The names that get a warning if they stay fixed. One such as `num_seed` is a count."""
 FURTHER_PLACES = "nested_seeds"
-"""The correction for a seed in a place where 0.7.0 did not look, such as a dictionary of the study."""
+"""The extra for a seed in a place that no signature declares, such as a dictionary of the study."""
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
 
 
@@ -73,16 +71,6 @@ class FirstLook(Frozen):
     """Whether the model reports nothing, but has dictionaries. None in older trials."""
     has_states: Added[bool | None] = None
     """Whether a variable of agents is an enum or one of a few strings. None in older trials."""
-
-    @property
-    def has_missed_dictionaries(self) -> bool:
-        """Whether an earlier release made the trial, and may have overlooked dictionaries."""
-        return self.has_dictionaries is None and self.source == "attributes"
-
-    @property
-    def is_outdated(self) -> bool:
-        """Whether a collector is marked `first` by a release that used this word for `mixed` too."""
-        return self.can_end is None and "first" in self.collects.values()
 
     @property
     def is_clear(self) -> bool:
@@ -119,12 +107,24 @@ class Binding(Frozen):
     confirmed: tuple[str, ...] = ()
     """Settings that say only what would have been guessed. Run keys leave them out."""
     guessed: tuple[str, ...] = ()
+    extras: Added[tuple[str, ...]] = ()
+    """What the runs do only for a model that needs it: they count `states`, read `arrays` or
+    `dictionaries`, or set `nested_seeds`."""
     corrections: tuple[str, ...] = ()
-    """The guesses that an earlier release may have made differently. Run keys contain them."""
+    """Only in bindings up to 0.8.0, whose run keys contain these names. Their extras are among them."""
     doubts: Added[tuple[Doubt, ...]] = ()
     warnings: tuple[str, ...] = ()
     """The sentences of `doubts`, for readers of config.yaml. Earlier releases have stored only these."""
     trial: FirstLook | None = None
+
+    @property
+    def all_extras(self) -> tuple[str, ...]:
+        """The extras, whichever release has stored them."""
+        return self.extras + self.corrections
+
+    def with_extra(self, name: str) -> Binding:
+        """Return the binding with one more extra."""
+        return self.model_copy(update={"extras": (*self.extras, name)})
 
     @property
     def is_python(self) -> bool:

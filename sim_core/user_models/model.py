@@ -8,18 +8,15 @@ The package's docstring has the whole way. quorumlab calls these methods in this
 3. `prepare`, before the first run. It stores the version in the workspace.
 4. `start`, in a worker, for each run.
 
-`identity` decides what makes two runs the same: the settings outside `NOT_IN_KEYS`, and two parts of
-those inside it, which are the `corrections` of the binding and `hydra.job.env_set`. The model's files
-count through the code hash, and not through their paths, so a project can move. A setting that is newer
-than some stored runs enters the key only if it asks for something else than those runs did. For
-example, `stop_when="not running"` is left out, because runs ended in that way before the setting
-existed. Otherwise each new setting would change all keys, and no stored run would be reused.
-`collect.every` is in the key, because adding rows to a stored run would change a finished result.
+`identity` decides what makes two runs the same: the settings outside `NOT_IN_KEYS`, among them the
+stamp (`stamp.py`), and two parts of those inside it, which are some guesses of the binding and
+`hydra.job.env_set`. The model's files count through the code hash, and not through their paths, so a
+project can move. Stored settings of every release must still give their stored keys, so a setting enters
+the key only if it asks for something else than runs did before it existed. `collect.every` is in the key,
+because adding rows to a stored run would change a finished result.
 
 The number of steps is in the key if a longer run may begin otherwise than a shorter one. A class that
-is stepped never learns how many steps it will take, so its run of 100 steps can be extended to 200. The
-exception is a class whose stored runs of an earlier release have that number in their keys: it stays
-there, so that they are found (`_is_extendable`).
+is stepped never learns how many steps it will take, so its run of 100 steps can be extended to 200.
 
 The other capabilities come from mixins, such as `ExternalBranching` in `branching.py`.
 """
@@ -55,7 +52,6 @@ from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metr
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
-from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.branching import ExternalBranching
 from quorumlab.sim_core.user_models.detection.detect import (
     default_parameters,
@@ -89,16 +85,14 @@ from quorumlab.sim_core.user_models.settings import (
     ExternalSettings,
     name_of,
 )
-from quorumlab.sim_core.user_models.stale_bindings import expect_own_binding, with_rebinding
+from quorumlab.sim_core.user_models.stamp import STAMP
 from quorumlab.sim_core.user_models.trials.formulas import expect_unambiguous
 from quorumlab.sim_core.user_models.trials.intervention import (
     expect_fitting,
     expect_stepped,
-    with_enums,
 )
 from quorumlab.sim_core.user_models.trials.reporters import expect_working
 from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
-from quorumlab.sim_core.versions.version import Version
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.run import ExternalRun
@@ -116,6 +110,8 @@ NOT_IN_KEYS = {
     "hydra",
 }
 IN_KEYS = ExternalSettings.model_fields.keys() - NOT_IN_KEYS
+FROM_THE_TRIAL = {"stop_when", "read_again", "extras"}
+"""The fields of a stepped model's binding that the code and the settings alone do not determine."""
 UNDEFINED = np.array(np.nan, "<f8").tobytes()[-2:]
 """The bytes that tell the NaN of a record from all numbers."""
 
@@ -144,7 +140,7 @@ class External(
     name = "external"
     settings = ExternalSettings
     experiment = ExternalExperiment
-    derived_keys = ("binding", "resources", "corrections")
+    derived_keys = ("binding", "resources", "corrections", "guesses", "stamp")
     informative_keys = ("share",)
     change_section = SECTION
     checks_seed = True
@@ -187,18 +183,19 @@ class External(
         is_for_workers = values.get("executor", {}).get("kind") in ("auto", "processes")
         version = todays_version(given, name, is_for_workers=is_for_workers)
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
+        return self._bound(given, values | {"code": version.code, "frozen": version.id})
+
+    def _bound(self, given: ExternalSettings, values: dict[str, Any]) -> dict[str, Any]:
+        """Add today's binding and stamp to values whose project is frozen."""
         found = with_dictionaries(_detected(given, values), loaded_model_of(given), values)
         expect_stepped(found, loaded_model_of(given))
         found = with_states(found, loaded_model_of(given), values)
-        found = with_enums(found, loaded_model_of(given))
         found = with_seeds_in_objects(found, loaded_model_of(given))
         expect_unambiguous(found, loaded_model_of(given), values)
-        found = with_rebinding(found, version)
         return values | {
             **_findings(found, values),
-            "code": version.code,
-            "frozen": version.id,
-            "extendable": _is_extendable(version, found),
+            "stamp": STAMP,
+            "extendable": _is_extendable(found),
         }
 
     def own_steps(self, values: Mapping[str, Any]) -> float | None:
@@ -210,16 +207,20 @@ class External(
         return steps if isinstance(steps, int | float) and steps else None
 
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Give an older experiment a binding, today's seeding, and today's project if it has no version."""
-        if values["binding"]:
-            return _with_todays_reading(values)
-        if "{" not in values["program"] and parts_of(values["program"]) is None:
+        """Bind the stored settings of an earlier release again, with their version if they have one."""
+        if (
+            not values["binding"]
+            and "{" not in values["program"]
+            and not parts_of(values["program"])
+        ):
             return values | self._renewed(values | {"run_as": "program"}) | {"run_as": None}
         return self._renewed(values)
 
     def _renewed(self, values: dict[str, Any]) -> dict[str, Any]:
+        if self.own_steps(values):  # the stored horizon may be that of another point
+            values = values | {"simulation": values["simulation"] | {"steps": None}}
         if values["frozen"]:
-            return values | _findings(_detected(_settings_in(values), values), values)
+            return self._bound(_settings_in(values), values)
         if not values["checkpoints"]:  # the release stored an interval that had no effect
             values = values | {"checkpoint": values["checkpoint"] | {"every": None}}
         program = moved_program(values["program"], Path(values["workspace"]))
@@ -275,9 +276,10 @@ class External(
             del identity["further_seeds"]
         if settings.binding is not None and settings.binding.corrections:
             identity["corrections"] = list(settings.binding.corrections)
-            # With this entry, `why_outdated` (`provenance.py`) can tell the user why the keys are new.
             if "libraries" in settings.binding.corrections:
                 identity["indirect_libraries"] = True
+        if settings.stamp and settings.binding is not None and settings.binding.kind == "steps":
+            identity["guesses"] = settings.binding.model_dump(mode="json", include=FROM_THE_TRIAL)
         if settings.isolation != "none":  # all other kinds give the same results
             del identity["isolation"]
         if settings.seeding != "separate":  # earlier releases had no such setting
@@ -303,7 +305,6 @@ class External(
         loaded = loaded_model_of(settings)
         described(loaded)
         settings = with_binding(settings, loaded)
-        expect_own_binding(settings)
         binding = binding_of(settings)
         signature = loaded.signature(settings)
         names = missing(loaded.call(settings), binding, signature)
@@ -370,30 +371,13 @@ class _FirstProtocol(External):
     digest = Hashing.digest
 
 
-def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
-    """Return whether runs of different horizons have the same key."""
-    from quorumlab.sim_core.user_models.reuse import horizons_in_keys
+def _is_extendable(settings: ExternalSettings) -> bool:
+    """Return whether runs of different horizons have the same key.
 
+    The other kinds of models get their number of steps at the start.
+    """
     kind = binding_of(settings).kind
-    program = name_of(settings.program)
-    if kind != "steps":  # other kinds get their number of steps at the start
-        return kind == "program" and bool(settings.checkpoints)
-    horizons: set[int] = current_planning_cache().once(
-        f"horizons {version.code} {program}", lambda: horizons_in_keys(version, program)
-    )
-    # Stored runs may have this horizon in their keys. Only a key with it would find them.
-    return settings.simulation.steps not in horizons
-
-
-def _with_todays_reading(values: dict[str, Any]) -> dict[str, Any]:
-    """Return stored values, with a new binding if an earlier release guessed `read_again` wrongly."""
-    stored = Binding.model_validate(values["binding"])
-    if not (stored.trial and stored.trial.is_outdated and "read_again" in stored.guessed):
-        return values
-    found = binding_of(_detected(_settings_in(values), values))
-    if "collects_first" not in found.corrections:
-        return values
-    return values | {"binding": found.model_dump(mode="json") | {"guessed": list(stored.guessed)}}
+    return kind == "steps" or (kind == "program" and bool(settings.checkpoints))
 
 
 def offered_parameters(values: dict[str, Any]) -> dict[str, Any]:

@@ -9,30 +9,20 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from pathlib import Path, PurePath
 from typing import Any
 
-from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_streams
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
-from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
-from quorumlab.sim_core.user_models.misread import LACKS_ZEROS, may_be_misread, may_lack_zeros
 from quorumlab.sim_core.user_models.request import binding_of
-from quorumlab.sim_core.user_models.restored import (
-    UNCHECKED_WARM_UPS,
-    is_of_earlier_release,
-    may_have_lost_state,
-    may_have_lost_views,
-    may_have_unchecked_warm_up,
-)
 from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSettings
 from quorumlab.sim_core.user_models.shared_seeds import without_seed_doubts
+from quorumlab.sim_core.user_models.stamp import has_current_stamp
 from quorumlab.sim_core.versions.store import (
     VersionStore,
     changed_files,
@@ -46,8 +36,27 @@ class ExternalProvenance(Provenance):
     """Reads the program, its version and its binding from stored settings."""
 
     name_key = "program"
-    version_keys = ("code", "frozen", "program", "python", "workspace", "extendable", "binding")
-    noted_keys = ("model", "seeding", "corrections", "indirect_libraries", "classes")
+    version_keys = (
+        "code",
+        "frozen",
+        "program",
+        "python",
+        "workspace",
+        "extendable",
+        "binding",
+        "corrections",
+        "guesses",
+        "stamp",
+    )
+    noted_keys = (
+        "model",
+        "seeding",
+        "corrections",
+        "indirect_libraries",
+        "classes",
+        "guesses",
+        "stamp",
+    )
 
     def code_versions(self, identity: Stored) -> dict[str, str]:
         """Return the version of the user's program."""
@@ -87,16 +96,14 @@ class ExternalProvenance(Provenance):
     def can_share(self, settings: Any, details: Stored, folder: Path) -> bool:
         """Return whether an experiment may take a stored result that it does not have yet.
 
-        The result's tables must be whole, its inputs beyond the version must be unchanged, and no
-        earlier release may have misread its output (`misread.py`) or shared its warm-up (`restored.py`).
+        The result must have the current stamp, its tables must be whole, and its inputs beyond the
+        version must be unchanged.
         """
-        if may_have_unchecked_warm_up(settings, details) or may_lack_zeros(vars(settings), details):
-            return False
-        if settings.intervention and may_have_lost_views(settings, details):
+        if not has_current_stamp(vars(settings)):
             return False
         from quorumlab.sim_core.runs.records.checks import lost_tables
 
-        if lost_tables(folder, details) or may_be_misread(settings, details, folder):
+        if lost_tables(folder, details):
             return False
         if not details.get("inputs"):
             return True
@@ -106,21 +113,9 @@ class ExternalProvenance(Provenance):
         start = VersionStore(settings.workspace).start_of(contents.version)
         return not UsedFiles.of([details]).changed_inputs(start)
 
-    def can_share_resumed(self, settings: Any, details: Stored) -> bool:
-        """Return False if an earlier release may have lost state at a checkpoint (`restored.py`)."""
-        return not (
-            may_have_lost_state(settings, details) or may_have_lost_views(settings, details)
-        )
-
-    def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
-        """Return a reason if an earlier release has seeded or read the model in another way."""
-        if "indirect_libraries" in keys and keys <= {"indirect_libraries", "corrections", "code"}:
-            return f"{experiment} did not record the same packages behind its command's libraries"
-        if "corrections" in keys and keys <= {"corrections", "parameters", "seeding"}:
-            return f"{experiment} relies on a guess about the model that has been corrected"
-        if keys - {"parameters"} == {"seeding"}:  # further seeds have left the parameters
-            return f"{experiment} gave all of the model's random generators the same seed"
-        return None
+    def is_current(self, config: Stored) -> bool:
+        """Return whether settings have the current stamp."""
+        return has_current_stamp(config)
 
     def how_it_runs(self, config: Stored) -> Sequence[Note]:
         """Return the binding in words."""
@@ -145,29 +140,11 @@ class ExternalProvenance(Provenance):
         return found
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
-        """Warn if no run has tried the class's own `run()`, and about the faults of earlier releases."""
-        is_tried = False
-        has_earlier_runs = False
-        for each in details:
-            is_tried |= "own_way" in each
-            has_earlier_runs |= is_of_earlier_release(each)
+        """Warn if no run has tried the class's own `run()`."""
         binding = config.get("binding") or {}
-        found = []
-        if binding.get("if_untried") and not is_tried:
-            found.append(Doubt("own-way-untried", binding["if_untried"], (binding["own_way"],)))
-        if has_earlier_runs and config.get(INTERVENTION) and config.get("checkpoints") is not False:
-            found.append(UNCHECKED_WARM_UPS)
-        return [*found, TWIN_STREAMS] if may_have_twin_streams(config) else found
-
-    def caveats_of_metrics(
-        self, config: Stored, details: Stored, metrics: Iterable[Collection[str]]
-    ) -> Sequence[Doubt]:
-        """Warn of the metrics that only some runs have, if they may come from a counter (`misread.py`)."""
-        if not may_lack_zeros(config, details):
+        if not binding.get("if_untried") or any("own_way" in each for each in details):
             return ()
-        distinct = set(map(frozenset, metrics))
-        names = sorted(frozenset().union(*distinct) - frozenset.intersection(*distinct))
-        return [replace(LACKS_ZEROS, subjects=tuple(names))] if names else []
+        return [Doubt("own-way-untried", binding["if_untried"], (binding["own_way"],))]
 
 
 @lru_cache(maxsize=256)

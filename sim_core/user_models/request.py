@@ -35,7 +35,7 @@ from quorumlab.sim_core.user_models.model_process.protocol import APPLY, Values
 from quorumlab.sim_core.user_models.parameters import LITERAL, makers_of, with_literals
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
 
-SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
+SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed")
 """The fields of the binding that the model's process needs."""
 
 
@@ -81,7 +81,7 @@ def seeds_of(settings: ExternalSettings, replicate: Replicate) -> dict[str, tupl
     seeds = {path: (str(kind), derived_seed(seed, f".{path}")) for path, kind in further.items()}
     if binding.seed_parameter:
         seeds[binding.seed_parameter] = binding.seed_type, seed
-    if FURTHER_PLACES in binding.corrections:  # a draw may have given a value to such a place
+    if FURTHER_PLACES in binding.all_extras:  # a draw may have given a value to such a place
         return {
             path: each
             for path, each in seeds.items()
@@ -116,7 +116,8 @@ def prepared_request(
     of_files = loaded.signature(settings).get("of_files", ())
     request: Request = {
         "task": None,
-        "binding": {name: getattr(binding, name) for name in SENT_FIELDS},
+        "binding": {name: getattr(binding, name) for name in SENT_FIELDS}
+        | {"extras": binding.all_extras},
         "parameters": {
             k: v for k, v in loaded.call(settings).parameters.items() if k not in of_files
         },

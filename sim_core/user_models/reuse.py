@@ -43,8 +43,8 @@ each checkpoint (`resuming.has_same_inputs`). No record shows a change in an env
 URL, or in the data of a server such as PostgreSQL. That is what `fresh=true` is for. A SQLite database
 is different, because it is a file, whose changes are seen.
 
-`horizons_in_keys`, `stored_trials`, `stored_corrections` and `has_tried_reporters` look up what earlier
-experiments with the chosen code hash have stored.
+`stored_trials` and `has_tried_reporters` look up what earlier experiments with the chosen code hash and
+the current stamp have stored.
 """
 
 from __future__ import annotations
@@ -58,6 +58,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.stamp import has_current_stamp
 from quorumlab.sim_core.user_models.stored_use import (
     changed_inputs,
     has_runs,
@@ -197,46 +198,11 @@ class _Chooser:
         return used_in_version(self.ledger, code_hash, self.program).agrees_with(self.today)
 
 
-def horizons_in_keys(version: Version, program: str) -> set[int]:
-    """Return the numbers of steps that are part of the keys of a class's stored runs.
-
-    Today, the key of a stepped class leaves out the number of steps, so that its runs can be extended.
-    Releases before 0.4.0 included that number if the class ignored its seed. `model._is_extendable`
-    includes it again for these numbers, so that those runs are still found.
-    """
-    return {
-        point["simulation"]["steps"]
-        for point in stored_points(version, program)
-        if point.get("extendable") is False and (point.get("binding") or {}).get("kind") == "steps"
-    }
-
-
-def stored_points(version: Version, program: str) -> list[dict[str, Any]]:
-    """Return the settings of all stored points with this code hash and this model."""
-    return [
-        point
-        for each in _experiments_of(version)
-        for point in (each.config | stored["settings"] for stored in each.points)
-        if name_of(point["program"]) == program
-    ]
-
-
 def stored_trials(version: Version, program: str) -> list[dict[str, Any]]:
     """Return the trials that experiments with this code hash and this model have stored."""
     configs = (each.config for each in _experiments_of(version))
     own = (config for config in configs if name_of(config["program"]) == program)
     return [trial for config in own if (trial := (config.get("binding") or {}).get("trial"))]
-
-
-def stored_corrections(version: Version, program: str, experiment: str) -> list[str] | None:
-    """Return the corrections in the binding of a stored experiment.
-
-    Return None if no experiment of that name has this code hash and this model.
-    """
-    for each in _experiments_of(version):
-        if each.name == experiment and name_of(each.config["program"]) == program:
-            return list((each.config.get("binding") or {}).get("corrections", ()))
-    return None
 
 
 def has_tried_reporters(version: Version, settings: ExternalSettings) -> bool:
@@ -254,4 +220,5 @@ def _experiments_of(version: Version) -> list[Experiment]:
     if not Workspace(version.workspace).has_ledger:
         return []
     with opened(version.workspace) as (_, ledger):
-        return [each for each in ledger.experiments() if each.config.get("code") == version.code]
+        current = (each for each in ledger.experiments() if has_current_stamp(each.config))
+        return [each for each in current if each.config["code"] == version.code]

@@ -49,8 +49,6 @@ from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.detection.detect import with_binding
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.misread import VERSION
-from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import FORMAT
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.outputs import NOT_KEPT, Collected, RunFolder
@@ -343,8 +341,6 @@ class ExternalRun(SeparateProcess):
         is_lasting = self._binding.kind == "program" or "holds_files" in done
         collected = self._folder.at_end(opened, is_lasting=is_lasting)
         details: Details = {"seed": self._seed, "used": self._folder.used}
-        if self._binding.kind == "steps":
-            details["checkpoint_format"] = FORMAT
         if source := done.get("source"):
             details["source"] = source
         if (mesa_seed := done.get("mesa_seed")) is not None:
@@ -371,8 +367,6 @@ class ExternalRun(SeparateProcess):
         if records := done.pop("records", None):
             aside = self._loaded.checkout.own_folder
             details["tables"] = collected.add_records(records, self._replicate.number, aside)
-        if records or self._settings.collect.file or self._binding.is_python:
-            details["readers"] = VERSION
         if earlier := done.get("last_collected"):
             details["last_collected"] = {
                 stored_name(name): value for name, value in earlier.items()

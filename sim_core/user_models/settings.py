@@ -196,6 +196,8 @@ class ExternalSettings(ModelSettings):
     """Hash of the model's code, data and library versions. Filled in automatically."""
     frozen: str = Field("", pattern=r"^([0-9a-f]{64})?$", json_schema_extra={"readOnly": True})
     """The stored version of the project that runs use. Filled in automatically."""
+    stamp: Added[int] = Field(0, exclude_if=not_, json_schema_extra={"readOnly": True})
+    """Changes with each release of quorumlab whose runs may give other results. Filled in automatically."""
     extendable: bool = Field(default=False, json_schema_extra={"readOnly": True})
     """Whether a longer run begins like a shorter one. Filled in automatically."""
     seeding: Seeding = Field("shared", json_schema_extra={"readOnly": True})

@@ -81,7 +81,8 @@ def _fixed_seeds(settings: Stored) -> Iterator[tuple[str, int]]:
     seeded = [*filter(None, [binding.get("seed_parameter")]), *binding.get("further_seeds", ())]
     further = settings.get("further_seeds")
     is_declared = bool(settings.get("seed_parameter") or (seeded and further is not None))
-    replaced = [] if FURTHER_PLACES in binding.get("corrections", ()) else seeded
+    extras = [*binding.get("extras", ()), *binding.get("corrections", ())]
+    replaced = [] if FURTHER_PLACES in extras else seeded
     for path, value in leaves(_parameters(settings)):
         if type(value) is not int or path in (*replaced, *binding.get("unlike_seeds", ())):
             continue

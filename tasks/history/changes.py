@@ -191,6 +191,8 @@ def _file_changes(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]
     changes = provenance.changed_files(ledger.workspace, old.config, new.config)
     if old.environment.get("model_version") != new.environment.get("model_version"):
         changes.append("the installed model changed")
+    if provenance.is_current(old.config) != provenance.is_current(new.config):
+        changes.append("quorumlab was upgraded")
     return changes
 
 
@@ -208,7 +210,8 @@ def _setting_changes(
         keys = [
             key
             for key in old_settings | new_settings
-            if old_settings.get(key) != new_settings.get(key) and key not in file_keys
+            if old_settings.get(key) != new_settings.get(key)
+            and key.partition(".")[0] not in file_keys
         ]
         changes += [
             shortened(f"{key} {old_settings.get(key)} -> {new_settings.get(key)}", 200)

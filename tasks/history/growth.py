@@ -42,7 +42,6 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
-from quorumlab.sim_core.runs.point_maker import cut_short
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
@@ -104,8 +103,11 @@ class Growth:
         existing = self._existing
         config = self._config
         is_same_model = existing.config["model"] == config.model
-        if labels := cut_short(existing.config, existing.points):
-            return f"an earlier release gave too few steps to {listed(labels)} in {existing.name}"
+        model = Provenance.of(load_model(config.model))
+        if is_same_model and model.is_current(vars(config)) != model.is_current(existing.config):
+            return (
+                f"{existing.name} has the runs of an earlier release, which new runs may not match"
+            )
         if is_same_model and existing.key != self.plan.key and (reason := self._why_outdated()):
             return reason
         if self._conflicts and (

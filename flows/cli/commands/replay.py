@@ -177,10 +177,6 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     agrees = _has_same_tables(comparison, run_folder, row, last, console) and agrees
     if row.has_result and not agrees:
         console.print("the replay is different. The stored result stays as it is")
-    if agrees and may_have_twin_streams(experiment.config):
-        _try_separate_streams(
-            replace(spec, config=as_today(ledger, experiment, row).config), last, console
-        )
     return agrees
 
 
@@ -346,28 +342,3 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
             console.print(f"the table {name} is restored", markup=False)
         if last.outputs is not None:
             delivery.deliver_missing(kept.name, last.outputs, kept)
-
-
-def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> None:
-    """Print whether a run from before 0.3.0 was affected by random generators sharing one seed."""
-    with console.status("replaying with a seed for each generator"):
-        (last,) = deque(simulate(spec), maxlen=1)
-    comparison = compare_contents(_content_of(stored), _content_of(last), old_is_stored=True)
-    if comparison.is_same(Part.HEAD):
-        console.print(
-            "with a seed for each generator it gives the same numbers: it is not affected"
-        )
-        return
-    changes = [
-        f"{difference.name} {_format_number(difference.old)} -> {_format_number(difference.new)}"
-        for difference in comparison.differing(Part.RESULT)
-    ]
-    console.print(
-        f"with a seed for each generator it gives other numbers ({listed(changes) or 'in its steps'}), "
-        "so it may be wrong. Run its experiment again",
-        markup=False,
-    )
-
-
-def _format_number(value: float | str | None) -> str:
-    return f"{value:.4g}" if isinstance(value, float | int) else "undefined"

@@ -54,7 +54,7 @@ from quorumlab.sim_core.versions.store import version_of
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.history.generated_names import generated_names, with_name
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.plan import plan_experiment, renewed
+from quorumlab.tasks.plan import plan_experiment
 
 
 def launch_experiment(
@@ -164,7 +164,7 @@ def resume_experiment(
         expect_finished(show_report(name, config, console))
         return
     with accepting_snapshot():
-        config, points = renewed(*stored_experiment(workspace, name))
+        config, points = stored_experiment(workspace, name)
         is_unnamed = name in generated_names(config, stored.key)
         from quorumlab.flows.config.tables import with_state_of_fit
 

@@ -29,8 +29,7 @@ Step 4 needs the trial of the model, because the source does not tell two things
 One trial serves all experiments of a version. A trial for each point could double the cost of a sweep.
 A function gets one only if it is stepped, because it would otherwise take a whole run.
 
-If you change a guess, you must add a name to `corrections` for the models that it affects. Their runs then
-get new keys, and the stored runs of all other models are still reused.
+If you change a guess, raise the stamp (`user_models/stamp.py`).
 """
 
 from __future__ import annotations
@@ -115,17 +114,12 @@ def detected(
         and not (kind == "agentpy" and "steps" in parameters),
         "seed_parameter": settings.seed_parameter is None,
     }
-    corrections = {
-        "seed_parameter": seeds.has_refused_a_name and kind not in ("command", "script"),
-        FURTHER_PLACES: seeds.has_further_places,
-        "libraries": description.get("has_indirect_libraries"),
-    }
     binding = Binding(
         kind=kind,
         method=method,
         names=signature.get("names", ()),
         guessed=_true_keys(guessed),
-        corrections=_true_keys(corrections),
+        extras=(FURTHER_PLACES,) if seeds.has_further_places else (),
         confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
         trial=trial,
         can_end=kind == "agentpy" and not method,
@@ -168,16 +162,8 @@ def with_dictionaries(
 ) -> ExternalSettings:
     """Return settings with which a stepped model that reports nothing has its dictionaries read.
 
-    Releases up to 0.5.0 left them out. So reading them changes the keys of runs, and is switched on
-    only if a trial finds some. An experiment that has begun without them goes on without them,
-    because its runs must all have the same metrics.
-
     `External.complete` (`model.py`) calls this after `detected`.
     """
-    from quorumlab.sim_core.user_models.reuse import (
-        stored_corrections,  # workers need no database
-    )
-
     binding = settings.binding
     description = loaded.description
     assert binding is not None
@@ -187,14 +173,10 @@ def with_dictionaries(
     if binding.trial is None and description["has_collector"]:
         return settings
     trial = binding.trial or trial_of(settings, loaded, binding, experiment)
-    changes: dict[str, Any] = {"trial": trial, "source": binding.source or trial.source}
+    binding = binding.model_copy(update={"trial": trial, "source": binding.source or trial.source})
     if trial.has_dictionaries:
-        name = experiment.get("experiment", {}).get("name")
-        version = loaded.checkout.version
-        stored = stored_corrections(version, name_of(settings.program), name) if name else None
-        if stored is None or DICTIONARIES in stored:
-            changes["corrections"] = (*binding.corrections, DICTIONARIES)
-    return settings.model_copy(update={"binding": binding.model_copy(update=changes)})
+        binding = binding.with_extra(DICTIONARIES)
+    return settings.model_copy(update={"binding": binding})
 
 
 def with_binding(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSettings:
@@ -288,16 +270,8 @@ def _of_steps(
         read_again = tuple(name for name, timing in seen.collects.items() if timing == "first")
     elif settings.collect.again:
         read_again = ("*",)
-    is_doubtful = not seen.is_clear or bool(seen.changed_later)
-    is_flag_unseen = stop_when is None and "running" in description["words"]
-    corrections = {
-        "stop_when": (settings.stop_when or stop_when) == "never"
-        or (guesses_stop and is_flag_unseen),
-        "read_again": guesses_reading and is_doubtful,
-        "collects_first": guesses_reading and "mixed" in seen.collects.values(),
-        "source": seen.source == "recorder",
-        "arrays": _may_name_arrays(settings, loaded),
-    }
+    if _may_name_arrays(settings, loaded):
+        binding = binding.with_extra("arrays")
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
     runs = [name for name in description["signatures"] if name not in ("", "step")]
     own_way = None if description["named_method"] else next(iter(runs), None)
@@ -322,7 +296,6 @@ def _of_steps(
             "if_untried": own_way
             and f"The model's own {own_way}() is not used, and was not tried. {own_way_advice(settings.program, own_way)}",
             "guessed": binding.guessed + _true_keys(guessed),
-            "corrections": binding.corrections + _true_keys(corrections),
             **warning_fields([*binding.doubts, *doubts]),
             "trial": trial,
         }

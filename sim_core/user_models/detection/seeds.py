@@ -13,9 +13,8 @@ For `def town(seed=1, random_seed=2, layout_seed=3)`, `seed` is the first, and `
 seed. `layout_seed` only gets a warning, because such a seed is often meant to stay fixed.
 
 A seed may also be where no signature declares it: in a dictionary that the study supplies, or in a default
-that JSON cannot hold. Such candidates follow the same rules, but come after all others. Releases up to 0.7.0
-did not look there, and the seeds that they did find must stay as they are. A number in such a default is
-replaced only if it is the first. Beside another seed it stays, with a warning, because it may be something
+that JSON cannot hold. Such candidates follow the same rules, but come after all others. A number in
+such a default is replaced only if it is the first. Beside another seed it stays, with a warning, because it may be something
 else, as in `costs={"seed": 30, "fertiliser": 50}`.
 
 A parameter that the user has given a value keeps it, and `shared_seeds.py` warns of that. `null` is no value.
@@ -99,15 +98,12 @@ class SeedGuess:
         is_free = value_at(settings.parameters, first or "") is None
         self.is_confirmed = is_as_guessed and is_free and settings.further_seeds is not None
         """Whether the user's keys say what would have been guessed."""
-        # An earlier release may have taken the refused name for the seed, so this changes the run
-        # keys.
-        self.has_refused_a_name = usual != ranked and (named is None or self.is_confirmed)
         self._expect_valid()
         undeclared = [path for path in candidates if path not in declared]
         self._kept: list[str] = []
         """The undeclared candidates that keep the number in their default."""
         self.has_further_places = not named and self._add(undeclared, usual)
-        """Whether a seed goes where 0.7.0 has put none. This changes the run keys too."""
+        """Whether a seed goes to a place that no signature declares."""
         self.is_confirmed &= not self.has_further_places
 
     def _add(self, candidates: list[str], usual: list[str]) -> bool:

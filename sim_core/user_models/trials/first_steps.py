@@ -61,8 +61,7 @@ def trial_of(
 
     def earlier() -> dict[str, FirstLook]:
         stored = map(FirstLook.model_validate, stored_trials(version, program))
-        current = (t for t in stored if not (t.is_outdated or t.has_missed_dictionaries))
-        usable = (trial for trial in current if trial.is_clear)
+        usable = (trial for trial in stored if trial.is_clear)
         return {f"stored {n}": trial for n, trial in enumerate(usable)}
 
     tried = current_planning_cache().once(f"trials {version.code} {program}", earlier)

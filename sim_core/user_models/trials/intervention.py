@@ -3,10 +3,6 @@
 The trial (`model_process/trials/intervention.py`) makes the model, which can be slow. So it happens once
 for each set of names, and not for each point. Only the values of enums are all tried, since a misspelt
 member would otherwise fail after the warm-up.
-
-Release 0.6.0 assigned the string `"open"` where the model expects `Rule.OPEN`, and its stored runs do
-not say what an attribute held. The trial does, so `with_enums` gives such runs new keys through a
-correction in the binding. All other runs with interventions keep their keys.
 """
 
 from __future__ import annotations
@@ -29,21 +25,14 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
 
 LOG = logging.getLogger("quorumlab.experiment")
-ENUMS = "enums"
-OLD_ENUMS = (
-    "an earlier release began this experiment, and did not convert {keys} to an enum. Its stored runs "
-    "may be wrong. To simulate them again, use quorumlab run with another experiment.name"
-)
 
 
 class Tried(NamedTuple):
-    """What the trial of an intervention has shown. A path in neither list has an unknown type."""
+    """What the trial of an intervention has shown."""
 
     objection: str | None = None
     enums: Sequence[str] = ()
     """The paths of the attributes that hold enums."""
-    others: Sequence[str] = ()
-    """The paths of those that hold something else."""
 
 
 def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
@@ -76,20 +65,6 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
         )
 
 
-def with_enums(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSettings:
-    """Return settings whose binding has a correction if their intervention may set an enum."""
-    values = _assigned(settings)
-    if not values:
-        return settings
-    tried = _tried(settings, loaded, "binding")
-    unknown = [value for path, value in values.items() if path not in tried.others]
-    if not (tried.enums or any(isinstance(value, str | list | None) for value in unknown)):
-        return settings
-    binding = binding_of(settings)
-    binding = binding.model_copy(update={"corrections": (*binding.corrections, ENUMS)})
-    return settings.model_copy(update={"binding": binding})
-
-
 def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
     """Check that the model takes the assignments of its intervention, or that its function takes the values.
 
@@ -104,13 +79,11 @@ def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
     values = _assigned(settings)
     if not (values or settings.intervention.get(APPLY)):
         return
-    tried = _tried(settings, loaded, "check")
+    tried = _tried(settings, loaded)
     if tried.enums:
-        tried = _tried(settings, loaded, "check", [values[path] for path in tried.enums])
+        tried = _tried(settings, loaded, [values[path] for path in tried.enums])
     if tried.objection:
         raise ConfigurationError(loaded.checkout.as_original(tried.objection), subjects=(SECTION,))
-    if tried.enums and ENUMS not in binding_of(settings).corrections:
-        _warn(OLD_ENUMS.format(keys=", ".join(f"{SECTION}.{path}" for path in tried.enums)))
 
 
 def _assigned(settings: ExternalSettings) -> dict[str, Any]:
@@ -127,14 +100,8 @@ def _warn(text: str) -> None:
     current_planning_cache().once(text, warn)
 
 
-def _tried(
-    settings: ExternalSettings, loaded: LoadedModel, purpose: str, members: Sequence[Any] = ()
-) -> Tried:
-    """Return the trial of an intervention with these names, and with these values of its enums.
-
-    A trial that has passed serves all purposes. Any other is repeated for the check, because the
-    settings of a binding may lack parameters, or have values that no point has.
-    """
+def _tried(settings: ExternalSettings, loaded: LoadedModel, members: Sequence[Any] = ()) -> Tried:
+    """Return the trial of an intervention with these names, and with these values of its enums."""
     from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
 
     names = [path for path, _ in assignments(values_of(settings.intervention))]
@@ -142,7 +109,7 @@ def _tried(
     key = repr([SECTION, settings.program, settings.frozen, function, names, members])
     if key in loaded.passed_interventions:
         return Tried(*loaded.passed_interventions[key])
-    tried = current_planning_cache().once(f"{purpose} {key}", partial(_try, settings, loaded))
+    tried = current_planning_cache().once(key, partial(_try, settings, loaded))
     if tried is not None and tried.objection is None:
         loaded.passed_interventions[key] = tried
     return tried or Tried()

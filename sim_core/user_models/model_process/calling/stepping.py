@@ -111,7 +111,7 @@ class Stepper:
         self.reporters = Reporters({})
         """A run sets them. The trial of the model has none, because other experiments use it too."""
         self.report = Report()
-        if "states" in binding.get("corrections", ()):
+        if "states" in binding.get("extras", ()):
             self.report.counts = StateCounts()
         self.length = 0
         """Steps that the model has taken."""
@@ -124,8 +124,8 @@ class Stepper:
         self.every = request["collect"].get("every")
         self.members = Members()
         self.may_read_again = request["collect"].get("again") is not False
-        self.reads_arrays = "arrays" in binding.get("corrections", ())
-        self.reads_dictionaries = "dictionaries" in binding.get("corrections", ())
+        self.reads_arrays = "arrays" in binding.get("extras", ())
+        self.reads_dictionaries = "dictionaries" in binding.get("extras", ())
         self.types: dict[Any, str] = {}
         self.array_names: list[str] = []
         self.behind: list[Collector] = []

@@ -93,7 +93,6 @@ For example, with `checkpoint.every=50` the snapshot is taken after step 47, and
 after step 50 with the evidence of steps 48, 49 and 50. The command is killed in step 70. The next
 command restores step 47, repeats three steps, finds the same evidence, and goes on at step 51.
 
-The checkpoints of earlier releases must still load, unless they have lost state (`earlier_format`).
-Their pickles name modules, classes, functions
+The checkpoints of 0.8.0 and later must still load. Their pickles name modules, classes, functions
 and attributes of this package: read `pickling` before you rename one.
 """

@@ -95,23 +95,18 @@ def dump(
         file.write(_bytes_of(array))
 
 
-def load(file: Any, on_module: Callable[[str], None] = lambda _: None) -> Any:
-    """Return the value that `dump` has written to a buffered file. This executes code from it.
-
-    `on_module` is called with the name of each module from which the pickle takes a class or function.
-    """
-    return _Unpickler(file, on_module).load()[0]
+def load(file: Any) -> Any:
+    """Return the value that `dump` has written to a buffered file. This executes code from it."""
+    return _Unpickler(file).load()[0]
 
 
 class _Unpickler(pickle.Unpickler):
-    def __init__(self, file: Any, on_module: Callable[[str], None]) -> None:
+    def __init__(self, file: Any) -> None:
         super().__init__(file)
         self._file = file
-        self._on_module = on_module
 
     def find_class(self, module: str, name: str) -> Any:
         found = super().find_class(_todays_name(module), name)
-        self._on_module(module)
         # A module is saved as a call with its name, which may be an earlier release's too.
         if found is importlib.import_module:
             return lambda saved, *more: found(_todays_name(saved), *more)

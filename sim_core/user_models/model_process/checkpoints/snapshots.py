@@ -49,18 +49,19 @@ from ..generators import generator_states, set_generator_states, state_of
 from ..hooks import counters_of_mesa
 from ..messages import Request, Response
 from ..protocol import FIRST_CHECKPOINT_SECONDS, Unusable, Values, doubt
-from ..reading.collections_log import DATA, lacks_earlier_values
+from ..reading.collections_log import DATA
 from ..reading.collectors import collectors_of
 from ..system.processes import seconds_of_children
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
-from .earlier_format import FORMAT, expect_complete, expect_nothing_at_risk
 from .idle_objects import other_threads_run
 from .library_state import library_variables
 from .obstacles import NOT_SHARED, OWN_WARM_UP, SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
 from .relocation import place, relocated
 from .spatial_index import refusing_emptied
 
+FORMAT = 3
+"""That of 0.8.0 and later. Earlier snapshots may lack state, so their runs start over."""
 CHECKED_STEPS = 3
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
@@ -294,6 +295,8 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
     """
     header, _, snapshot = base64.b64decode(checkpoint["state"]).partition(b"\n")
     then = json.loads(header)
+    if then.get("format") != FORMAT:
+        raise Unusable("an earlier release has saved it")
     is_after_change = change is not None and change.step < checkpoint["step"] - len(
         then["evidence"]
     )
@@ -311,12 +314,7 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
     else:
         file = io.BytesIO(zlib.decompress(snapshot))
     with file, relocated(file, then, place()) as here, refusing_emptied():
-        modules: set[str] = set()
-        state = _loaded(here, modules.add)
-        if "format" not in then:
-            expect_complete(state, modules, own_modules(module), is_after_change=is_after_change)
-        if then.get("format", 1) < 3:
-            expect_nothing_at_risk(state, own_modules(module).values())
+        state = _loaded(here)
         _restore(stepper, state)
     for expected in then["evidence"]:
         if _evidence(stepper.model, _step(stepper, change)) != expected:
@@ -337,9 +335,9 @@ def _release_model(stepper: Stepper) -> None:
     gc.collect()
 
 
-def _loaded(file: IO[bytes], on_module: Callable[[str], None]) -> Values:
+def _loaded(file: IO[bytes]) -> Values:
     try:
-        return dict(pickling.load(file, on_module))
+        return dict(pickling.load(file))
     except Unusable:
         raise
     except Exception as error:
@@ -358,8 +356,6 @@ def _restore(stepper: Stepper, state: Values) -> None:
         stepper.model.load(state["saved"])
         for name, collector in collectors_of(stepper.model).items():
             collector.__dict__.update(state.get("collected", {}).get(name, {}))
-    if any(map(lacks_earlier_values, collectors_of(stepper.model).values())):
-        raise Unusable("an earlier release has not kept the agents as they were collected")
     global_state.set_variables(state.get("variables", {}))
     set_generator_states(state["generators"])
 

@@ -30,7 +30,7 @@ from typing import Any, Callable
 
 from ..hooks import when_imported
 from ..protocol import Values
-from .collected_agents import CollectedAgents, has_changing_cells
+from .collected_agents import CollectedAgents
 
 NOTES = "_quorumlab_notes"
 DATA = ("model_vars", "_agent_records", "_agenttype_records", "tables", NOTES)
@@ -97,13 +97,6 @@ def _note(collector: Any, model: Any, step: Any = None) -> None:
         number = len(notes["steps"]) - 1
         counted = notes.setdefault("counted", {"types": {}, "last": {}})
         _note_agents(counted, model, [(number, kind, rows) for _, kind, rows in newest], number)
-
-
-def lacks_earlier_values(collector: Any) -> bool:
-    """Return whether a collector from a checkpoint before 0.5.0 has lost what its agents had."""
-    newest = [] if "agents" in notes_of(collector) else _newest(collector)
-    is_repeated = len(notes_of(collector)["steps"]) > 1
-    return any((is_repeated and not step) or has_changing_cells(rows) for step, _, rows in newest)
 
 
 def notes_on_agents(collector: Any) -> Values:

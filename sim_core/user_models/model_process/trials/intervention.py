@@ -54,16 +54,14 @@ CANNOT_BE_SET = (
 def try_intervention(stepper: Stepper, change: Intervention, words: Collection[str]) -> Values:
     """Return the fields of quorumlab's `Tried`. `words` are the names in the model's code."""
     if change.apply is not None:
-        return {"objection": _to_function(change), "enums": [], "others": []}
-    found: Values = {"objection": None, "enums": [], "others": []}
+        return {"objection": _to_function(change), "enums": []}
+    found: Values = {"objection": None, "enums": []}
     began = time.monotonic()
     for path, value in assignments(change.values):
         objection = _wait_for(stepper, path, change.step, words, began)
         if objection is None and _missing(stepper.model, path) is None:
             if enum_of(*place_of(stepper.model, path)) is not None:
                 found["enums"].append(path)
-            elif value_at(stepper.model, path) is not None:
-                found["others"].append(path)
             objection = _to_assignment(stepper, path, value, change.step, began)
         found["objection"] = found["objection"] or objection
     return found

@@ -43,8 +43,8 @@ class Ward:
         self.people = [SimpleNamespace(state=state) for state in next(self.steps)]
 
 
-def stepped(model, n_steps, attributes=("people.state",), corrections=("states",)):
-    binding = {"stop_when": None, "read_again": (), "guessed": (), "corrections": corrections}
+def stepped(model, n_steps, attributes=("people.state",), extras=("states",)):
+    binding = {"stop_when": None, "read_again": (), "guessed": (), "extras": extras}
     stepper = Stepper(model, {"collect": {"attributes": attributes}, "binding": binding})
     steps = [stepper.step() for _ in range(n_steps)]
     return steps, stepper.report.done(stepper.final())
@@ -63,7 +63,7 @@ def test_all_members_of_an_enum_are_counted_only_with_the_correction():
     released = {"people.state.mean": 0.75, "people.state.min": 0, "people.state.max": 1}
     counts = {"people.state.UNAWARE": 1, "people.state.TELLING": 3, "people.state.BORED": 0}
     assert stepped(Ward(roles), 1)[0] == [released | counts]
-    assert stepped(Ward(roles), 1, corrections=())[0] == [released]
+    assert stepped(Ward(roles), 1, extras=())[0] == [released]
 
 
 def test_names_of_agents_are_not_counted():

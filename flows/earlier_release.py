@@ -1,0 +1,80 @@
+"""Decide whether an experiment that an earlier release has stored goes on, or starts over.
+
+`resume` reads an experiment's settings from the ledger. For a user's model, they may have an earlier
+stamp (`sim_core/user_models/stamp.py`). Today's runs may then differ from the stored ones, and one answer
+must not mix the two. But to start over can cost days, and most models are unaffected by an upgrade. So:
+
+| The stored experiment | What happens |
+|---|---|
+| is from a release before 0.8.0, or has no steps yet | It starts over. |
+| has results | Its oldest run is repeated. It goes on if that is identical, and otherwise starts over. |
+| has only checkpoints | It goes on. Each checkpoint checks itself, and its run starts over if that fails. |
+
+An experiment that goes on keeps its settings and its keys, so no new experiment reuses its runs. One that
+starts over gets today's binding and stamp, and `tasks/history/growth.py` then keeps the old one under a
+dated name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from quorumlab.flows.job_choice import is_for_slurm
+from quorumlab.flows.lost_tables import runs_with_lost_tables
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.releases import is_before_0_8
+from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.text.early_warnings import note_early
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.tasks.plan import renewed
+
+
+def for_this_release(
+    config: ExperimentConfig, points: Sequence[Point]
+) -> tuple[ExperimentConfig, Sequence[Point]]:
+    """Return the settings as they are, or renewed if their experiment must start over.
+
+    Raises:
+        UserError: the stored version of the model cannot be run any more.
+    """
+    if Provenance.of(load_model(config.model)).is_current(vars(config)) or _may_go_on(config):
+        return config, points
+    return renewed(config, points)
+
+
+def _may_go_on(config: ExperimentConfig) -> bool:
+    name = config.experiment.name
+    if name is None or not Workspace(config.workspace.expanduser().absolute()).has_ledger:
+        return False
+    with opened(config.workspace) as (_, ledger):
+        stored = ledger.experiment(name)
+        if stored is None or is_before_0_8(stored.environment) or not ledger.has_steps(name):
+            return False
+        if Provenance.of(load_model(config.model)).is_current(stored.config):
+            return False  # it has started over since these settings were read
+        # A login node is no place for a run. The job comes here again.
+        return is_for_slurm(config) or _repeats_its_oldest_run(ledger, stored)
+
+
+def _repeats_its_oldest_run(ledger: Ledger, stored: Experiment) -> bool:
+    """Return whether the oldest result is the same today, or True if there is no result."""
+    from quorumlab.flows.archive.repeating import repeat
+    from quorumlab.sim_core.runs.same_run import Agreement
+
+    damaged = {row.id for row in runs_with_lost_tables(ledger, stored.name)}
+    rows = each_run(ledger, stored.name, HAS_RESULT)
+    oldest = min(rows, key=lambda row: (row.id in damaged, row.id), default=None)
+    if oldest is None:
+        return True
+    note_early(f"{stored.name} is from an earlier release, so one of its runs is repeated first")
+    ((agreement, _, explanation),) = repeat(ledger, stored, [oldest], lambda _: None).runs
+    if agreement != Agreement.IDENTICAL:
+        note_early(for_terminal(f"run {oldest.run_key[:12]} is not confirmed: {explanation}"))
+    return agreement == Agreement.IDENTICAL
