@@ -64,11 +64,11 @@ def models(tmp_path, monkeypatch):
     ],
 )
 def test_values_arrive_as_given(models, name, values, capsys):
-    done = run(*QUICK, model=models.echo, parameters={name: values, "seed": [5]})
+    strings = ["classes.a=object"] if "1e3" in map(str, values) else []
+    done = run(*QUICK, *strings, model=models.echo, parameters={name: values, "seed": [5]})
     assert list(done.runs["got"]) == [models.echo(**{name: v})["got"] for v in values]
     assert set(done.runs["its_seed"]) == {5}
-    warnings = capsys.readouterr().out.split("warning: ")[1:]
-    assert all(text.startswith("parameters.a is the string") for text in warnings)
+    assert "warning: " not in capsys.readouterr().out
 
 
 def test_a_data_frame_keeps_the_types_of_its_columns(models):
