@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from dataclasses import replace
 from functools import partial
 from itertools import count
 from typing import Any
@@ -29,7 +28,6 @@ from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.disk_space import note_on_tables, without_result
-from quorumlab.tasks.history.asked_before import asked_before
 from quorumlab.tasks.history.name_use import Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
@@ -83,7 +81,6 @@ def register(session: Session, plan: Plan) -> Plan:
     reuse_notes = versions.notes_before_registering(
         ledger, plan.name, config.model_dump(mode="json")
     )
-    plan = replace(plan, asked_before=asked_before(ledger, config, plan))
     write_plan(session, plan, existing, began)
     for note in (*reuse_notes, *versions.notes_after_registering(ledger, plan.name)):
         session.note(note)

@@ -195,7 +195,6 @@ class _Dispatcher:
         self._has_later_rounds = False
         self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
         """Whether the number of rounds is unknown in advance, because it depends on the results."""
-        self._asked_before = plan.asked_before
         self._followers = Followers(session)
         self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
             named_metrics(session.config.model_dump(mode="json")).values()
@@ -316,7 +315,7 @@ class _Dispatcher:
                     waiting.release(done)  # this includes runs that have stored no warm-up
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
-                        expect_no_misspelt_metric(self._session, self._asked_before)
+                        expect_no_misspelt_metric(self._session)
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)

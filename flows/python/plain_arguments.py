@@ -144,7 +144,7 @@ class Arguments:
         # A notebook cell is run again after each edit, with the same experiment name. A command
         # would reject that name as taken, but here the earlier experiment is renamed instead.
         is_edited_often = self.settings["name"] is not None and is_in_cells()
-        if is_edited_often or self._had_infinity_as_label(parameters):
+        if is_edited_often:
             setting_overrides.append("experiment.keep_old=true")
         user_overrides = [override for override in self.overrides if override not in SWEEP_FLAGS]
         return [
@@ -224,23 +224,6 @@ class Arguments:
             f"classes.{name}={override_value(location)}" for name, location in converters.items()
         ]
         return [*way.overrides, *classes], locations
-
-    def _had_infinity_as_label(self, parameters: Parameters) -> bool:
-        """Return whether release 0.5.0 stored this experiment with labels instead of numbers.
-
-        That release used labels for any parameter that had an infinite value. The same call now
-        produces different runs, but it must not be rejected on the grounds that the experiment's
-        name is taken.
-        """
-        numbers = parameters.columns.keys() - parameters.choices.keys()
-        infinite = [name for name in numbers if "inf" in repr(parameters.columns[name])]
-        if not infinite:
-            return False
-        place = self._place()
-        if not place.experiment:
-            return False
-        converters = place.stored_configs().get(place.experiment, {}).get("classes", {})
-        return any(converters.get(name, LITERAL) != LITERAL for name in infinite)
 
     def _place(self) -> Place:
         """Return the workspace and experiment name, as far as the arguments determine them."""

@@ -104,17 +104,6 @@ def has_run(ledger: ExperimentTables, name: str, *conditions: ColumnElement[bool
         return connection.execute(first.limit(1)).first() is not None
 
 
-def has_any_of(ledger: ExperimentTables, name: str, keys: Iterable[str]) -> bool:
-    """Return whether an experiment has a run with one of these keys."""
-    is_linked = exists().where(LINKS.experiment == name, LINKS.run == RUNS.c.id)
-    for part in parts_of(keys):
-        found = select(RUNS.c.id).where(RUNS.c.run_key.in_(part), is_linked).limit(1)
-        with ledger.reading() as connection:
-            if connection.execute(found).first() is not None:
-                return True
-    return False
-
-
 def run_of_each_point(ledger: ExperimentTables, name: str) -> list[RunRow]:
     """Return one run of each point of an experiment, by point.
 

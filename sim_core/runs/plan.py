@@ -111,8 +111,6 @@ class Plan:
     """The number of runs in all rounds. It is set only if the plan has the runs of one round."""
     stage: str | None = None
     """The name of that round."""
-    asked_before: frozenset[str] = frozenset()
-    """Metrics that keep the meaning that they have in stored results. Registration finds them."""
 
     @property
     def replicates(self) -> range | None:

@@ -15,7 +15,7 @@ refuses draws that would need a longer one.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.config import ExperimentConfig
@@ -23,9 +23,8 @@ from quorumlab.sim_core.config.factors import values_at
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.lengths import OwnLength
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.model_registry import load_model, stored_model
+from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
-from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:  # the package without extras reads results, but cannot make a plan
     from quorumlab.sim_core.runs.plan import Point
@@ -56,21 +55,6 @@ def own_steps(values: Mapping[str, Any]) -> float | None:
     return OwnLength.of(load_model(values["model"])).own_steps(values)
 
 
-def cut_short(base: Mapping[str, Any], points: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Return the labels of stored points whose horizon is shorter than the model's own length.
-
-    Releases up to 0.7.0 created such points for designs and searches.
-    """
-    model = OwnLength.of(stored_model(base["model"]))
-    labels = []
-    for point in points:
-        values = {**base, **point.get("settings", {})}
-        steps = model.own_steps(values)
-        if steps is not None and steps > values["simulation"]["steps"]:
-            labels.append(point["label"])
-    return labels
-
-
 def drawn_ends(config: ExperimentConfig) -> dict[str, list[Any]]:
     """Return the extreme values of each drawn key. For a list or a column, return all its values."""
     factors = {**config.uncertainty.factors, **config.calibrate.factors}
@@ -84,14 +68,9 @@ def expect_whole_runs(config: ExperimentConfig, points: Sequence[Point]) -> None
     """Check that no run would be stopped before it has taken the steps that the model is given.
 
     Raises:
-        ConfigurationError: a stored point or a draw asks for more steps than its horizon has.
+        ConfigurationError: a draw asks for more steps than its horizon has.
     """
     base = config.model_dump(mode="json")
-    if labels := cut_short(base, map(vars, points)):
-        raise ConfigurationError(
-            f"an earlier release gave too few steps to the points {listed(labels)}, so this "
-            "experiment cannot be continued. Repeat the command that started it"
-        )
     ends = drawn_ends(config)
     for point in points if ends else ():
         values = base | point.settings

@@ -15,13 +15,13 @@ they are not simulated again.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from itertools import count
 
 from quorumlab.sim_core.analysis.named_outcomes import expect_outcomes
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import run_records
-from quorumlab.sim_core.analysis.series import expect_named, over_the_agents
+from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.methods.base import Method
@@ -35,16 +35,11 @@ from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
 
 
-def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = ()) -> None:
+def expect_no_misspelt_metric(session: Session) -> None:
     """Check the metric names in the settings against the first results, before more runs start.
 
     An unknown name that is not an expression is accepted, because a later run may be the first to
     report that metric. However, a name that resembles a known metric is rejected as a misspelling.
-
-    Args:
-        session: The experiment's session.
-        asked_before: Ambiguous metrics, such as `max(heat)`, that earlier commands have requested.
-            They keep the meaning that they have in the stored results.
 
     Raises:
         ConfigurationError: a name is an expression over a series that does not exist, or looks like
@@ -62,28 +57,11 @@ def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = 
     )
     expect_outcomes(ledger, records, is_complete=False)
     known = metric_names(records)
-    kept = _kept_meanings(session, records, asked_before)
-    for name, plain in kept.items():
-        session.warn(
-            f"{name} is about the agents at the end, like {plain}, as in the stored results. "
-            "It is not a maximum or minimum over the steps"
-        )
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         suspicious = [
             name for name in metrics if "(" in name or similar_names(name, known, likeness=0.8)
         ]
-        expect_named(session.ledger, records, [n for n in suspicious if n not in kept], key)
-
-
-def _kept_meanings(
-    session: Session, records: Sequence[RunRecord], asked_before: Collection[str]
-) -> dict[str, str]:
-    """Return the unambiguous name of each ambiguous metric that keeps its stored meaning.
-
-    A new experiment would have to use the unambiguous name, such as `heat.max` for `max(heat)`.
-    """
-    plain_names = {name: over_the_agents(session.ledger, records, name) for name in asked_before}
-    return {name: plain for name, plain in sorted(plain_names.items()) if plain}
+        expect_named(session.ledger, records, suspicious, key)
 
 
 def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Iterator[Plan]:
@@ -111,14 +89,13 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         from quorumlab.tasks.validation.between_rounds import Steering
 
         steering = Steering(session.ledger, config)
-    asked_before = plan.asked_before
     for number in count(1):
         yield plan
         if steering is not None and (number == 1 or steering.has_checks):
             steering.quarantine_failing(session.name)
         history = History(session.ledger, session.experiment())
         if method.traits.is_sample:
-            _check_named_metrics(session, history, asked_before)
+            _check_named_metrics(session, history)
         if (progress := narrator.progress(history)) is not None:
             text, n_left = progress
             seconds = session.elapsed() / n_executed() * n_left if n_executed() else 0
@@ -155,7 +132,7 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
     return plan
 
 
-def _check_named_metrics(session: Session, so_far: History, asked_before: Collection[str]) -> None:
+def _check_named_metrics(session: Session, so_far: History) -> None:
     """Check the metric names in the settings against the results.
 
     The metrics of a user's model are not known until some runs have results.
@@ -164,8 +141,7 @@ def _check_named_metrics(session: Session, so_far: History, asked_before: Collec
         expect_outcomes(session.ledger, so_far.records)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         if metrics:
-            kept = _kept_meanings(session, so_far.records, asked_before)
-            expect_named(session.ledger, so_far.records, [n for n in metrics if n not in kept], key)
+            expect_named(session.ledger, so_far.records, metrics, key)
 
 
 def _format_time_left(seconds: float) -> str:

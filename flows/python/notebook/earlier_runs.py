@@ -1,7 +1,7 @@
 """Determine how the runs of stored experiments got their model.
 
 The runs can import a script's model from several kinds of file, called *forms* (see `Form`).
-Different releases of quorumlab have chosen different forms. The run key depends on the form, so
+An edit of the script can change which form is chosen. The run key depends on the form, so
 runs of one form are never reused for another. `ways.py` uses the stored forms for two purposes. If
 the old form gives the same results, the experiment is continued in that form. Otherwise the old
 experiment is renamed, so that the call does not fail because its name is taken.
@@ -26,12 +26,11 @@ class Form(Enum):
     """The kind of file from which the runs import the model."""
 
     SCRIPT = auto()
-    """The script itself, as in releases up to 0.5.0."""
+    """The script itself."""
     TOP_LEVEL = auto()
     """A file with the script's top level."""
     COPIES = auto()
-    """A file with copies of the current values. In 0.6.0, objects that belong to other modules were
-    copied too."""
+    """A file with copies of the current values."""
     REFERENCES = auto()
     """A file with copies of the current values, but references to objects of other modules."""
 

@@ -7,8 +7,8 @@
 - Any other model from a notebook or script is copied to a model file (`model_file.py`).
 
 The results never depend on the contents of the workspace. If several ways of getting the model give
-the same results, however, the stored experiments influence which way is chosen. This lets an
-experiment from an earlier release be continued (`earlier_runs.py`).
+the same results, however, the stored experiments influence which way is chosen. This lets a
+stored experiment be continued (`earlier_runs.py`).
 
 Objects among the parameter values, such as `[greedy, cautious]`, are always written to a file. The
 settings then store their labels, and the file has a *lookup* function that returns the object for a
@@ -60,12 +60,6 @@ LEFT_STATE = (
     "that this call left there. Reset such a variable at the start of the model, or create it "
     "inside the model."
 )
-NOT_REUSED = (
-    "The runs of {experiment} are not reused. They {reason}. "
-    "To see whether they differ: quorumlab compare NEW --against {experiment}"
-)
-HAD_IMPORTED = "imported {}, and may have had other values than this script has"
-HAD_COPIES = "had copies of the model's variables, which may have changed their results"
 
 
 @dataclass
@@ -96,18 +90,16 @@ def way_to_the_runs(
     cells = Cells.of(model)
     is_named = callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
     if not is_named or not (cells.has_defined(model) or cells.functions_in(model)):
-        return _import_model(model, choices, passed, place, files)
+        return _import_model(model, choices, passed, files)
     # With objects among the parameters, a script is always copied, as in all earlier releases.
     script = None if choices else ImportedScript.of(cells, model)
     if script is not None:
         return _ScriptWays(script, model, passed, place, files).chosen()
     file = model_file(_title_of(model), model, choices, passed)
-    return _handle_stored_copies(_use_model_file(model, file, files), file, place)
+    return _use_model_file(model, file, files)
 
 
-def _import_model(
-    model: Any, choices: Choices, passed: Sequence[object], place: Place, files: ExitStack
-) -> Way:
+def _import_model(model: Any, choices: Choices, passed: Sequence[object], files: ExitStack) -> Way:
     way = Way(model_overrides(model))
     module = sys.modules.get(getattr(model, "__module__", ""))
     lost = lost_changes(Cells.of(), [module] if module else [], [model, *passed])
@@ -116,7 +108,6 @@ def _import_model(
         files.enter_context(file.in_place())
         way.lookups = file.lookups
         way.warnings = _warnings_of(file)
-        _handle_stored_copies(way, file, place)
     way.warnings += [text for text in map(str, lost) if text not in way.warnings]
     return way
 
@@ -125,32 +116,6 @@ def _use_model_file(model: Any, file: ModelFile, files: ExitStack) -> Way:
     files.enter_context(file.in_place())
     overrides = model_overrides(model, f"{file.path}:{file.model}")
     return Way(overrides, file.lookups, _warnings_of(file))
-
-
-def _handle_stored_copies(way: Way, file: ModelFile, place: Place) -> Way:
-    """Handle stored experiments that copied objects which `file` looks up in their modules."""
-    if Form.of(file.text) is Form.REFERENCES:
-        stored = place.stored_forms(file.path)
-        _handle_other_forms(way, Form.REFERENCES, stored, place, {Form.COPIES: HAD_COPIES})
-    return way
-
-
-def _handle_other_forms(
-    way: Way, form: Form, stored: dict[str, Form], place: Place, suspect: dict[Form, str]
-) -> None:
-    """Handle stored experiments that imported the model from a kind of file other than `form`.
-
-    If the experiment with the requested name has a different form, add an override that renames
-    that experiment. Otherwise, warn that earlier runs are not reused, but only if two conditions
-    hold: no stored experiment has `form` yet, and the form of the latest experiment is a key of
-    `suspect`. The values of `suspect` are the reasons that the warning gives.
-    """
-    if stored.get(place.experiment, form) is not form:
-        way.overrides.append("experiment.keep_old=true")  # otherwise the name is rejected as taken
-    elif stored and form not in stored.values():
-        name, latest = next(iter(stored.items()))
-        if latest in suspect:
-            way.warnings.append(NOT_REUSED.format(experiment=name, reason=suspect[latest]))
 
 
 @dataclass
@@ -189,10 +154,12 @@ class _ScriptWays:
 
     def _copy_model(self, file: ModelFile) -> Way:
         way = _use_model_file(self.model, file, self.files)
-        suspect = {Form.SCRIPT: HAD_IMPORTED.format(self.script.script.path.name)}
-        if Form.of(file.text) is Form.REFERENCES:
-            suspect[Form.COPIES] = HAD_COPIES
-        _handle_other_forms(way, Form.of(file.text), self._stored, self.place, suspect)
+        return self._making_way(way, Form.of(file.text))
+
+    def _making_way(self, way: Way, form: Form) -> Way:
+        """Rename the stored experiment if it has another form. Its name would be rejected as taken."""
+        if self._stored.get(self.place.experiment, form) is not form:
+            way.overrides.append("experiment.keep_old=true")
         return way
 
     def _copy_if_complete(self) -> Way | None:
@@ -262,11 +229,7 @@ class _ScriptWays:
             way.warnings.append(
                 LEFT_STATE.format(listed(sorted({change.label for change in state})))
             )
-        forms = self._stored.values()
-        is_suspect = Form.COPIES in forms and form not in forms and not self._is_copy_exact()
-        suspect = {Form.COPIES: HAD_COPIES} if is_suspect else {}
-        _handle_other_forms(way, form, self._stored, self.place, suspect)
-        return way
+        return self._making_way(way, form)
 
     @cached_property
     def _file(self) -> ModelFile:

@@ -191,12 +191,6 @@ def test_unnamed_command_with_a_stricter_check_is_another_experiment():
     assert (strict.state, quorumlab.load(strict.name).state) == ("failed", "failed")
 
 
-def test_runs_whose_steps_an_earlier_release_put_into_their_keys_are_reused():
-    with patch("quorumlab.sim_core.user_models.model._is_extendable", return_value=False):
-        stock("first", 5, "parameters.noise=1")
-    assert "2 reused" in stock("first", 5, "parameters.noise=1").out
-
-
 def diary(name, steps):
     own = f"experiment.name={name}", f"simulation.steps={steps}"
     return command("m.py:Diary", *own, "checkpoint.every=5", "ledger.segments_at_once=1")

@@ -11,9 +11,8 @@ from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.registered import refuse_untrusted, registration
 from quorumlab.flows.deployed.model_form import _fields, _overrides
-from quorumlab.sim_core.analysis.comparison.factors import point_results
-from tests.support.commands.inline import call, run_inline
-from tests.support.commands.projects import attempt, first_run, ran, write
+from tests.support.commands.inline import call
+from tests.support.commands.projects import attempt, ran, write
 
 MARKET = """
     import dataclasses, enum
@@ -160,20 +159,3 @@ def test_run_its_check_and_its_script_assign_the_member_of_an_enum():
     Path("again.py").write_text(call("replay", done.keys[1], "--script", columns=2000).out)
     printed = subprocess.check_output([sys.executable, "again.py"], text=True)
     assert json.loads(printed.splitlines()[-1])["revenue"] == 15
-
-
-def test_correction_of_a_point_with_an_enum_is_not_shown_as_a_setting():
-    write({"conf/study/rules.yaml": "points: {a: [], b: [intervention.rule=OPEN]}"})
-    outcome = run_inline(Path("workspace"), *OFFERING[1:], "+study=rules", "stop_when=never")
-    points = point_results(["a", "b"], outcome.findings.records)
-    corrections = [record.config["corrections"] for record in outcome.findings.records]
-    assert corrections == [["stop_when"], ["stop_when", "enums"]]
-    assert not any("corrections" in point.values for point in points)
-
-
-@pytest.mark.parametrize(
-    ("word", "is_new"), [("rule=OPEN", True), ("rule=2", True), ("name=new", False)]
-)
-def test_only_runs_that_set_an_enum_lose_the_keys_of_release_0_6(word, is_new):
-    spec = first_run("market.py:Market", "intervention.step=5", f"intervention.{word}")
-    assert ("corrections" in spec.model.identity(spec.config)) == is_new

@@ -13,13 +13,10 @@ import quorumlab
 from quorumlab.flows.config import similar_points
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.config.overrides import choose_model
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import first_plan
-from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.user_models.model import External
 from tests.support.commands.inline import call
-from tests.support.commands.projects import SETTINGS, command, shared_project, write
+from tests.support.commands.projects import SETTINGS, shared_project, write
 from tests.support.own_models.agentpy_like import GROWTH, LIBRARY
 from tests.support.own_models.interpreters import environment_with
 
@@ -314,42 +311,3 @@ def test_steps_that_follow_drawn_values_must_fit_too(growth):
 def test_design_may_have_a_horizon_that_fits_its_longest_point(growth):
     assert growth(*WAYS["design"], "parameters.steps=9", "simulation.steps=9").code == 0
     assert steps_and_sizes() == ([2, 5, 9], [2, 5, 9])
-
-
-def test_stored_search_with_runs_cut_short_opens_and_starts_over(growth, monkeypatch):
-    search = (*WAYS["search"], "parameters.steps=2")
-    with monkeypatch.context() as patch:
-        patch.setattr(External, "own_steps", lambda *_: None)  # as in 0.7.0
-        assert growth(*search).code == 0
-    assert steps_and_sizes()[1] == [2, 2, 2]
-    assert "too few steps" in call("resume", "growth", columns=400).out
-    assert "too few steps" in growth(*search).out
-    steps, sizes = steps_and_sizes()
-    assert sizes == steps
-
-
-def test_stored_design_with_runs_cut_short_is_not_resumed(growth, monkeypatch):
-    design = (*WAYS["design"], "parameters.steps=2")
-    with monkeypatch.context() as patch:
-        patch.setattr(External, "own_steps", lambda *_: None)
-        patch.setattr(similar_points._Evidence, "covers", lambda *_: True)
-        assert growth(*design).code == 0
-    refused = call("resume", "growth", "experiment.replicates=2", columns=400)
-    assert "Repeat the command that started it" in refused.err
-    assert steps_and_sizes() == ([2, 5, 9], [2, 2, 2])
-    assert growth(*design).code == 0
-    assert steps_and_sizes() == ([2, 5, 9], [2, 5, 9])
-
-
-def test_run_that_has_ignored_its_setting_is_neither_reused_nor_resumed(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    write({"m.py": FILES["m.py"]})
-    config, _ = compose_experiment([*chosen("m.py:Steps"), *SETTINGS, "experiment.name=old"])
-    with monkeypatch.context() as patch:  # as a design of 0.7.0 has done it
-        patch.setattr(External, "check", lambda *_: None)
-        run_experiment(config, [Point(label="done", settings={"stop_when": "done"})])
-    assert quorumlab.load("old").runs["t"].tolist() == [100]
-    refused = call("resume", "old", "experiment.replicates=2", columns=400)
-    assert "has ignored stop_when=done" in refused.err
-    assert command("m.py:Steps", "stop_when=done", "experiment.name=new").code == 0
-    assert quorumlab.load("new").runs["t"].tolist() == [1]

@@ -1,10 +1,7 @@
 """A saved warm-up is checked against a run from step 0, before any other run starts from it."""
 
 import random
-import sqlite3
-from contextlib import closing
 from pathlib import Path
-from textwrap import dedent
 
 import pytest
 
@@ -159,33 +156,3 @@ def test_policy_without_an_effect_does_not_vouch_for_itself_at_another_point():
     done = ran(*SWEEP, "simulation.steps=12", "parameters.base=0,10", "intervention.cap=4,50,5")
     expected = [by_hand(r, cap) for cap in (4, 50, 5) for r in (0, 1)]
     assert done.values("relief") == [0] * 6 + expected
-
-
-def as_if_of_0_6():
-    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
-        ledger.execute("UPDATE summary SET details = json_remove(details, '$.checkpoint_format')")
-
-
-@pytest.mark.parametrize(("imports", "n_reused"), [("", 2), ("import dataclasses", 0)])
-def test_extended_run_of_an_earlier_release_is_reused_unless_its_code_is_at_risk(imports, n_reused):
-    write({"town.py": imports + dedent(TOWN).replace("* DAYS", "")})
-    words = ("--model", "town.py:Town", "checkpoint.every=2", "check_seed=false")
-    ran(*words, "simulation.steps=4", name="old")
-    ran(*words, "simulation.steps=6", name="old")
-    ran(*words, "simulation.steps=6", "experiment.seed=2")
-    as_if_of_0_6()
-    assert f"({n_reused} reused)" in ran(*words, "simulation.steps=6").said
-    assert "(2 reused)" in ran(*words, "simulation.steps=6", "experiment.seed=2").said
-    assert "(2 reused)" in ran(*words, "simulation.steps=6", name="old").said
-
-
-def test_unchecked_runs_of_an_earlier_release_stay_in_their_experiment_and_the_advice_works():
-    write({"town.py": TOWN.replace("* DAYS", "* self.day")})
-    sweep((5, 6), name="old")
-    as_if_of_0_6()
-    again = sweep((5, 6), name="old")
-    assert "(4 reused)" in again.said
-    assert "did not check the warm-ups" in again.said
-    assert "(0 reused)" in sweep((5, 6)).said
-    advised = sweep((5, 6), "fresh=true", "experiment.keep_old=true", name="old")
-    assert "did not check the warm-ups" not in advised.said

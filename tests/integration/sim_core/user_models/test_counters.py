@@ -1,8 +1,5 @@
 """A key that a Counter lacks counts as 0: in each step, at the end, and in the runs that never had it."""
 
-import sqlite3
-from contextlib import closing
-
 import numpy as np
 import pytest
 
@@ -177,28 +174,3 @@ def test_means_in_one_run_rule_out_the_zeros_of_all_steps_and_runs():
 def test_plain_dictionary_gets_no_zeros():
     done = ran("--model", "ward.py:Plain", LENGTH, *SWEEP)
     assert [run["metrics"].get("dead.age") for run in done.runs] == [1, None, None]
-
-
-@pytest.mark.parametrize(("model", "n_reused"), [("ward.py:last", 0), ("other.py:one", 2)])
-def test_run_of_0_7_is_reused_unless_its_code_can_make_a_counter(model, n_reused):
-    write({"other.py": "def one(): return {'n': 1}"})
-    ran("--model", model, name="old")
-    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
-        ledger.execute(
-            "UPDATE summary SET details = json_remove(details, '$.readers', '$.counters')"
-        )
-    assert f"({n_reused} reused)" in ran("--model", model).said
-    assert "(2 reused)" in ran("--model", model, name="old").said
-
-
-def test_experiment_of_0_7_has_a_warning_whose_advice_works():
-    words = ("--model", "ward.py:Nested", LENGTH, *SWEEP)
-    ran(*words, name="old")
-    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
-        ledger.execute(
-            "UPDATE summary SET details = json_remove(details, '$.readers', '$.counters')"
-        )
-    assert "no value of dead.age, dead.flu. If that comes from" in ran(*words, name="old").said
-    done = ran(*words, "fresh=true", "experiment.keep_old=true", name="old")
-    assert "comes from a Counter" not in done.said
-    assert done.values("dead.age") == [1, 0, 0]

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.user_models.trials import first_steps as trials
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, shared_project
 from tests.support.own_models.misleading_models import UNCHECKED
@@ -123,15 +122,10 @@ def test_default_length_gets_a_warning_if_the_model_has_a_flag_to_end_it(model, 
     assert sum("cut off at step 100" in warning for warning in found.warnings) == n
 
 
-def test_clock_after_collect_is_not_read_again_whatever_a_release_has_stored(monkeypatch):
-    plant, try_out = ("--model", "plant.py:Plant", ONE, "simulation.steps=100"), trials._try_out
-    released = {"collects": {"datacollector": "first"}, "can_end": None}
-    with monkeypatch.context() as patch:
-        patch.setattr(trials, "_try_out", lambda *a: try_out(*a).model_copy(update=released))
-        assert ran(*plant, UNCHECKED, TABLES, name="old").values("year") == [2120]
+def test_clock_after_collect_is_not_read_again():
+    plant = ("--model", "plant.py:Plant", ONE, "simulation.steps=100")
     found = ran(*plant)
     assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [100], [])
-    assert "year is 2,119 in all 2 runs" in said("resume", "old", "experiment.replicates=2")
 
 
 def test_change_that_the_trial_has_missed_gets_a_warning():

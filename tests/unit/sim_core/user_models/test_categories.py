@@ -58,7 +58,7 @@ def test_a_state_that_has_vanished_counts_zero():
     assert "not-kept" not in [each["code"] for each in done["warnings"]]
 
 
-def test_all_members_of_an_enum_are_counted_only_with_the_correction():
+def test_all_members_of_an_enum_are_counted_only_with_the_extra():
     roles = [[Role.UNAWARE, Role.TELLING, Role.TELLING, Role.TELLING]]
     released = {"people.state.mean": 0.75, "people.state.min": 0, "people.state.max": 1}
     counts = {"people.state.UNAWARE": 1, "people.state.TELLING": 3, "people.state.BORED": 0}

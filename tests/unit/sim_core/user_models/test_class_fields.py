@@ -7,9 +7,7 @@ from textwrap import dedent, indent
 import pytest
 
 from quorumlab.sim_core.user_models.model_process.checkpoints import global_state
-from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import expect_complete
 from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import Obstacle
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
 from tests.support.own_models.pickles import dumps, loads
 
 HEADER = """
@@ -107,16 +105,3 @@ def test_factory_that_cannot_be_restored_is_an_obstacle_and_the_advice_works(imp
     for harmless in ("lambda: next(IDS)", "random.random", "numpy.random.rand", "partial(dict)"):
         imported(source.format(harmless))
         assert global_state.class_defaults(["depot"]) == {}
-
-
-def test_checkpoint_of_an_earlier_release_is_refused_only_if_it_has_lost_something(imported):
-    imported(FIELD.format("", "list"))
-    expect_complete({}, ["numpy"], ["depot"], is_after_change=False)
-    with pytest.raises(Unusable, match="warm-up that was not checked"):
-        expect_complete({}, [], ["depot"], is_after_change=True)
-    importlib.import_module("pandas")
-    with pytest.raises(Unusable, match="data frames"):
-        expect_complete({}, ["pandas.core.internals.managers"], ["depot"], is_after_change=False)
-    imported(FIELD.format("", "IDS.__next__"))
-    with pytest.raises(Unusable, match=r"the defaults of depot\.Order$"):
-        expect_complete({}, [], ["depot"], is_after_change=False)

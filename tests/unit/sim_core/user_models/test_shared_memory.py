@@ -70,35 +70,5 @@ def test_views_without_a_common_byte_or_without_a_writer_are_saved():
     assert repr(loads(dumps(held, [__name__]))) == repr(held)
 
 
-def test_ordinary_use_of_numpy_does_not_cost_the_runs_of_an_earlier_release():
-    source = b"import numpy as np\ngrid = np.zeros((9, 9), dtype=np.int8)\nrow = grid[0]\n"
-    assert not may_have_views([source + b"def f(x: np.ndarray) -> float: return get('a', 'b')"])
-
-
-@pytest.mark.parametrize(
-    ("line", "is_at_risk"),
-    [
-        ("n = 0  # Counter for patients, as in np.ma", False),
-        ("'A Counter or a recarray'; print(f'Counter {n}')", False),
-        ("masked_rate = self.buffer = has_array = PatientCounter()", False),
-        ("waits = defaultdict(float)", False),
-        ("def f(x: np.ndarray): pass", False),
-        ("tag = '#'; n = Counter()", True),
-        ("print(f'{collections.Counter(x)}')", True),
-        ("n = defaultdict(  # by ward\n int)", True),
-        ("n = getattr(collections, 'Counter')()", True),
-        ("n = Counter(  # no valid Python", True),
-        ("from numpy.ma import masked_where", True),
-        ("x = np.zeros(3, dtype='f8,i4')", True),
-        ("x = np.zeros(3, [('cash', '<f8')])", True),
-        ("x = np.ndarray(3, buffer=y)", True),
-        ("class Field(np.ndarray): pass", True),
-    ],
-)
-def test_only_whole_names_in_code_cost_the_runs_of_an_earlier_release(line, is_at_risk):
-    sources = [f"import numpy as np\n{line}\n".encode()]
-    assert (may_have_counters(sources) or may_have_views(sources)) == is_at_risk
-
-
 def test_code_of_a_notebook_is_searched_although_it_is_in_strings():
     assert may_have_counters([b'{"cells": [{"source": ["n = Counter()"]}]}'])

@@ -16,9 +16,7 @@ import pytest
 import quorumlab
 from quorumlab import UserError
 from quorumlab.flows.python.notebook.earlier_runs import ABOUT_TOP_LEVEL
-from quorumlab.flows.python.notebook.imported_script import ImportedScript
 from quorumlab.flows.python.notebook.model_file import model_file
-from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from tests.support.commands.projects import write
 
 QUICK = (
@@ -260,18 +258,12 @@ def test_paths_from_the_script_lead_into_each_run_s_copy(script, start, tmp_path
 def test_runs_of_the_imported_script_are_reused_only_if_they_were_right(
     script, top, guarded, is_reused, capsys
 ):
-    """Until 0.5.0, `model=f` meant `model="study.py:f"`."""
+    """The first call names the script's own file as the model."""
     old = f"import quorumlab; old = quorumlab.run(*{QUICK}, model='study.py:f', replicates=1, name='e')"
     done = script(top, f"{guarded}\n{old}\nprint('second call')\nsweep(f, name='e')")
     assert file_of(done) == ("study.py" if is_reused else "f_from_cells.py")
     assert ("(1 reused)" in capsys.readouterr().out.partition("second call")[2]) == is_reused
     assert len(quorumlab.experiments()) == (1 if is_reused else 2)
-
-
-def test_unnamed_earlier_runs_are_pointed_out_once(script, capsys):
-    old = f"import quorumlab; quorumlab.run(*{QUICK}, model='study.py:f', replicates=1)"
-    script("A = [1]\ndef f(): return A[0]", f"{old}\nA[0] = 2\nsweep(f); sweep(f)")
-    assert " ".join(capsys.readouterr().out.split()).count("are not reused") == 1
 
 
 def test_edit_under_the_guard_extends_the_experiment(script, capsys):
@@ -280,47 +272,6 @@ def test_edit_under_the_guard_extends_the_experiment(script, capsys):
     )
     script(top % 1, "main()")
     assert is_imported(script(top % 2, "print('again'); main()"))
-    assert "2 of 2 runs finished (1 reused)" in said(capsys)
-
-
-def as_in_0_6_0(patch):
-    """That release carried each script that it could, and knew no parts of other modules."""
-    patch.setattr(ImportedScript, "changes", ["anything"])
-    patch.setattr(ModuleParts, "place_of", lambda *_: None)
-
-
-PART = (
-    "import rates, town\npart = rates.TABLE\nN = 1\ndef f():\n part['a'] = 7\n return town.a() * N"
-)
-
-
-@pytest.mark.parametrize(
-    ("top", "guarded", "name", "stored", "right"),
-    [
-        ("L = []\ndef f():\n L.append(1)\n return len(L)", "f()", "e", 2, 1),
-        (PART, "pass", None, 1, 7),
-        (PART, "N = 2", "e", 2, 14),
-    ],
-)
-def test_wrong_runs_of_0_6_0_are_kept_but_not_reused(
-    script, top, guarded, name, stored, right, monkeypatch, capsys
-):
-    guarded += f"\nsweep(f, name={name!r}, expected=%d)"
-    with monkeypatch.context() as patch:
-        as_in_0_6_0(patch)
-        script(top, guarded % stored)
-    script(top, guarded % right)
-    assert ("are not reused" in said(capsys)) == (name is None)
-    results = map(quorumlab.load, quorumlab.experiments()["name"])
-    assert sorted(each.runs["result"].item() for each in results) == sorted([stored, right])
-
-
-def test_right_experiment_of_0_6_0_is_extended(script, monkeypatch, capsys):
-    top = "A = [1]\ndef f(): return A[0]"
-    with monkeypatch.context() as patch:
-        as_in_0_6_0(patch)
-        script(top, "f(); sweep(f, name='e')")
-    script(top, "f(); sweep(f, name='e', replicates=2)")
     assert "2 of 2 runs finished (1 reused)" in said(capsys)
 
 

@@ -150,13 +150,10 @@ def test_peak_of_agents_is_over_the_steps():
     assert runs.loc[0, list(expected)].to_dict() == pytest.approx(expected)
 
 
-def test_unclear_extreme_is_refused_in_a_new_experiment_and_kept_in_a_stored_one():
+def test_unclear_extreme_is_refused():
     fever = (*STEPPED, "parameters.peak=4", "simulation.steps=5", "experiment.seed=8")
     refused = attempt(*fever, "comparison.metrics=[max(heat)]", "experiment.name=unclear")
     assert "could be over the agents or over the steps" in refused.err
-    done = call("resume", "unclear", "experiment.replicates=4", columns=400)
-    assert "max(heat) is about the agents at the end, like heat.max" in done.out + done.err
-    assert quorumlab.load("unclear").runs["max(heat)"].tolist() == [37] * 4
 
 
 def test_steps_after_the_last_agent_count():
