@@ -8,6 +8,7 @@ from pathlib import Path
 from quorumlab.flows.config.table_files import cells_of_setting
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.system.folders.project import project_folder
 
 
@@ -40,6 +41,11 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
             f"calibrate.data={settings.data}: {error}", subjects=("calibrate.data",)
         ) from error
     noise_model(observed.observations, settings.noise)
+    steps = [each.step for each in observed.observations]
+    if config.simulation.steps == OPEN and None not in steps:  # later steps would not be compared
+        length = 1 + max(1, *(step or 0 for step in steps))
+        simulation = config.simulation.model_copy(update={"steps": length})
+        config = config.model_copy(update={"simulation": simulation})
     content = observed.model_dump_json(exclude_none=True)
     return config.model_copy(update={"calibrate": settings.model_copy(update={"content": content})})
 

@@ -55,6 +55,7 @@ from quorumlab.flows.deployed.sweep import (
     Word,
 )
 from quorumlab.flows.environment import worker_overrides
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.intervention import SECTION
@@ -120,7 +121,11 @@ def _fields(model: Registration) -> dict[str, FormField]:
             tuple(dict.fromkeys(["", model.config.uncertainty.table or "", *model.tables]))
         ]
         general.append(FormField(TABLES, tables, model.config.uncertainty.table or "", DRAWS_HELP))
-    if steps > 1:
+    if steps == OPEN:
+        optional = Annotated[int, Field(ge=1, le=MAX_STEPS)] | None
+        text = "Length of each run. Leave it empty if the model ends its runs itself."
+        general.insert(0, FormField("simulation.steps", optional, None, text))
+    elif steps > 1:
         steps_type = Annotated[int, Field(ge=1, le=max(steps, MAX_STEPS))]
         general.insert(0, FormField("simulation.steps", steps_type, steps, "Length of each run."))
     return with_settings(fields, general)

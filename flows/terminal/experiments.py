@@ -73,7 +73,7 @@ def _row_cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
         len(experiment.points),
         counts.runs,
         counts.finished,
-        f"{counts.kept_steps:,} of {counts.steps:,}",
+        "-" if counts.has_open_runs else f"{counts.kept_steps:,} of {counts.steps:,}",
         date_of(experiment),
         source.short_name,
         (source.commit or "-")[:7] + ("+" if source.has_uncommitted_changes else ""),

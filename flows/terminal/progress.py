@@ -45,6 +45,7 @@ from quorumlab.flows.terminal.findings import (
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PointRuns
 from quorumlab.sim_core.runs.run_row import State
@@ -135,6 +136,7 @@ class Terminal(ProgressListener):
         self._done = 0
         self._total = 1
         self._tenth = 0
+        self._unit = "steps"
         self._known_errors = set[str]()
         self._has_answered = False
         self._has_one_bar = False
@@ -207,11 +209,15 @@ class Terminal(ProgressListener):
             self._done = before + sum(point_counts.done_steps for point_counts in counts.values())
             self._tenth = 10 * self._done // self._total
             size = {"point": len(plan.labels), "run": self._n_runs, "step": self._total}
+            if any(runs.pattern.steps == OPEN for runs in plan.runs.by_point):
+                del size["step"]  # each run then has the same share of the bars
+            self._unit = "steps" if "step" in size else "runs"
+            n_done = self._done if "step" in size else self._n_ended
             if not before:
                 self.console.print(
                     f"[bold]{escape(plan.name)}[/]: "
                     + ", ".join(counted(n, unit) for unit, n in size.items())
-                    + (f" ({self._done:,} already done)" if self._done and not after else "")
+                    + (f" ({n_done:,} already done)" if n_done and not after else "")
                 )
             if plan.n_in_all is not None:
                 self._has_one_bar = True
@@ -250,7 +256,9 @@ class Terminal(ProgressListener):
             # Progress may already be visible, either as bars or as one line per round.
             if self._tenth < tenth < 10 and not (self.is_live or self._has_one_bar):
                 self._tenth = tenth
-                self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {self._runs_ended()}[/]")
+                self.console.print(
+                    f"[dim]{10 * tenth:3d} % of the {self._unit}, {self._runs_ended()}[/]"
+                )
 
     def _runs_ended(self) -> str:
         failed = f", {self._n_failed} failed" if self._n_failed else ""

@@ -273,7 +273,7 @@ def _latest(times: Values, values: Values, grid: Values) -> Values:
 
 
 def _has_stopped(run: RunRecord) -> bool:
-    return bool(run.horizon > 1 and run.details.get(LENGTH, run.steps) < run.steps)
+    return bool(run.horizon > 1 and run.details.get(LENGTH, run.horizon) < run.horizon)
 
 
 def _without_steps(runs: Sequence[RunRecord], names: Iterable[str]) -> Batch:

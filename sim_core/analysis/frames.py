@@ -213,7 +213,7 @@ def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
     first = 0
     n_values = 0
     for end, record in enumerate(records, 1):
-        n_values += max(record.ledger_rows, VALUES_PER_STEP * record.horizon)
+        n_values += max(record.ledger_rows, VALUES_PER_STEP * record.steps)
         if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(records)):
             yield records[first:end]
             first = end

@@ -26,6 +26,7 @@ from quorumlab.sim_core.metrics.arithmetic import (
     parse_formula,
 )
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.namesakes import ambiguous_name, overwritten_by
@@ -111,7 +112,7 @@ def setting_of(run: RunRecord, name: str, key: str = "") -> object:
 def plain_setting(run: RunRecord, name: str) -> object:
     """Return the run's setting for a name, before any intervention, or `ABSENT`."""
     if name == STEPS:  # no run key covers it
-        return run.horizon
+        return run.steps if run.horizon == OPEN else run.horizon
     settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
     values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
     return next((value for value in values if value is not ABSENT), ABSENT)

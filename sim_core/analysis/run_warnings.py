@@ -63,15 +63,6 @@ def _of_model(records: Sequence[RunRecord]) -> list[Doubt]:
 
 def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iterator[Doubt]:
     """Yield the warnings that the methods section of a paper must also state."""
-    cut_off = _cut_off(records)
-    if cut_off:
-        n_runs = sum(bool(record.metrics) for record in records)
-        yield Doubt(
-            "cut-off",
-            f"{len(cut_off):,} of {n_runs:,} runs were cut off at step {cut_off[0].horizon}, the "
-            "default, so their results may not be final",
-            advice="Set simulation.steps: high enough for runs to end, or to the length that you want.",
-        )
     if are_copies(records) and not (
         is_exact or uses_no_randomness(records) or _have_only_a_fixed_population(records)
     ):
@@ -98,13 +89,6 @@ def _have_only_a_fixed_population(records: Sequence[RunRecord]) -> bool:
         and all(record.metrics.keys() - RESOURCES == {"agents"} for record in finished)
         and len({record.metrics["agents"] for record in finished}) == 1
     )
-
-
-def _cut_off(records: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return the runs that were still active at the default horizon, if the model may end."""
-    has_ended = any(run.details.get("length", run.horizon) < run.horizon for run in records)
-    still_active = (run for run in records if run.details.get("is_cut_off"))
-    return [run for run in still_active if has_ended or run.details.get("can_end")]
 
 
 def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:

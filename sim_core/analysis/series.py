@@ -38,6 +38,7 @@ from quorumlab.sim_core.metrics.expressions import (
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED, descriptions
@@ -63,7 +64,7 @@ def series_of(
     ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
 ) -> Iterator[tuple[RunRecord, Series]]:
     """Yield each run of one experiment with the series in `names`, or with all its series."""
-    n_values = max((max(run.ledger_rows, run.horizon) for run in records), default=0)
+    n_values = max((max(run.ledger_rows, run.steps) for run in records), default=0)
     n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // max(n_values, 1)))
     for first in range(0, len(records), n_runs):
         part = records[first : first + n_runs]
@@ -257,6 +258,8 @@ def _evaluate(
                 problem = f"is undefined: {expression.clock} does not rise, or has another length,"
                 caveats.append(_caveat("undefined", text, problem))
             continue
+        if record.horizon == OPEN:
+            horizon = _reach(expression, length)
         if horizon is not None:
             values = np.concatenate(
                 [values[:length], np.full(max(0, length - len(values)), np.nan)]
@@ -274,6 +277,14 @@ def _evaluate(
     return results, caveats
 
 
+def _reach(expression: Expression, length: int) -> int:
+    """Return the horizon of an expression in an open run: its own end, or the last step that is named."""
+    start, stop = expression.window or (0, 0)
+    if min(start or 0, stop or 0) < 0:
+        return length
+    return max(length, (start or 0) + 1, stop or 0)
+
+
 def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
     """Return the runs, with courses added to a sample of them.
 
@@ -288,7 +299,7 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     meanings = meanings_of(records)
     known = metric_names(ended)
     shown = [*meanings.main(known), *meanings.beyond_limit(known)][:MAX_WITH_COURSES]
-    n_values = len(shown) * max(record.horizon for record in ended)
+    n_values = len(shown) * max(record.steps for record in ended)
     n_runs = min(MOST_COURSES, max(FEWEST_COURSES, VALUES_OF_COURSES // max(n_values, 1)))
     sample = _sample(ended, n_runs)
     stored = stored_series(ledger, sample)

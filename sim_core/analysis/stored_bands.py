@@ -18,6 +18,7 @@ from quorumlab.sim_core.analysis.series import length_of, series_of, stored_seri
 from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.model_interface.lengths import OPEN
 
 MAX_SERIES = 3
 MAX_POINTS = 8
@@ -97,7 +98,7 @@ def read_bands(
     key = stored_series(ledger, runs[:MAX_POINTS])[name]
     is_count = meanings_of(runs).of(name).is_count
     max_steps = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
-    n_steps = max(run.horizon for run in runs)
+    n_steps = max(run.steps if run.horizon == OPEN else run.horizon for run in runs)
     if n_steps == 1:  # a function's lists may have any length
         n_steps = _longest(ledger, runs[:: max(1, len(runs) // SAMPLED_RUNS)], key)
         n_steps = _longest(ledger, runs, key) if n_steps > 1 else n_steps

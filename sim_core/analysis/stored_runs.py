@@ -37,6 +37,7 @@ from quorumlab.sim_core.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
+from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed
 from quorumlab.sim_core.model_interface.simulation import Metrics
@@ -253,7 +254,7 @@ class _RecordMaker:
             label=self._labels[row.point],
             point=point.values,
             state=row.state.value if isinstance(row.state, State) else row.state,
-            steps=row.steps_done,
+            steps=stored_steps(row.steps_done, row.details),
             steps_executed=executed.steps_executed,
             steps_shared=executed.steps_shared,
             resumed_from_step=executed.resumed_from_step,
@@ -422,7 +423,9 @@ def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
             metrics[name] = None if factor is None else converted(value, factor)
     return {
         **under_own_names(metrics, (*RESOURCES, COST) if has_cost else RESOURCES),
-        "steps_per_minute": row.timed_steps * 60 / seconds if seconds else None,
+        "steps_per_minute": stored_steps(row.timed_steps, row.details) * 60 / seconds
+        if seconds
+        else None,
         "peak_rss_mb": row.peak_rss_mb,
         "cpu_seconds": row.cpu_seconds,
         "wall_seconds": seconds,

@@ -9,6 +9,7 @@ from sqlalchemy import case, func, select
 from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, LINKS, OWN_COLUMNS
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import CHECKPOINTS, EXPERIMENT_RUNS, RUNS, SUMMARIES
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.run_row import State
 
 
@@ -20,6 +21,8 @@ class RunCounts(NamedTuple):
     kept_steps: int
     """Those of results, and up to the newest checkpoint of each other run."""
     steps: int
+    has_open_runs: int = 0
+    """Whether the steps only weigh the runs, because their number is not known in advance."""
 
 
 def run_counts(ledger: Ledger, name: str) -> RunCounts:
@@ -32,6 +35,7 @@ def run_counts(ledger: Ledger, name: str) -> RunCounts:
         func.count(case((has_result & (OWN_COLUMNS["state"] != State.QUARANTINED), 1))),
         func.sum(case((has_result, LINKS.steps_done), else_=newest.scalar_subquery())),
         func.sum(LINKS.horizon),
+        func.max(case((LINKS.horizon == OPEN, 1), else_=0)),
     )
     with ledger.reading() as connection:
         row = connection.execute(

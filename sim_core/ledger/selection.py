@@ -15,6 +15,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from quorumlab.sim_core.ledger import verify
 from quorumlab.sim_core.ledger.expectations import Run, rules_of
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY
 
@@ -38,7 +39,14 @@ def batch_queries(model: Model, runs: Sequence[Run]) -> list[str]:
     if len(runs) <= verify.MAX_RUNS or has_own_columns or not OwnEntries.of(model).has_series:
         return [rules.batch(part) for part in verify.in_batches(runs)]
     in_order = sorted(runs, key=lambda run: run.id)
-    sized = ((run.id, run.horizon, 1 + run.steps // BLOCK_EVERY) for run in in_order)
+    sized = (
+        (
+            run.id,
+            stored_steps(run.horizon, run.details),
+            1 + stored_steps(run.steps, run.details) // BLOCK_EVERY,
+        )
+        for run in in_order
+    )
     batches: list[list[str]] = [[]]
     n_blocks = 0
     for first, last, horizon, n in _stretches(sized):

@@ -27,7 +27,7 @@ from itertools import chain, groupby
 from operator import attrgetter, itemgetter
 from typing import Any
 
-from sqlalchemy import select
+from sqlalchemy import Connection, select
 
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.hashing import content_hash
@@ -40,6 +40,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, RUNS, SERIES, SUMMARIES, row_tables
 from quorumlab.sim_core.model_interface.capabilities import Hashing, OwnEntries
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
+from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY, series_digests
@@ -96,7 +97,7 @@ def in_batches(runs: Iterable[Run]) -> Iterator[list[Run]]:
     batch: list[Run] = []
     most = MAX_RUNS
     for run in sorted(runs, key=attrgetter("id")):
-        own = runs_at_once(model_of(run), run.steps)
+        own = runs_at_once(model_of(run), stored_steps(run.steps, run.details))
         if len(batch) >= min(most, own):
             yield batch
             batch = []
@@ -126,11 +127,13 @@ def _verify(ledger: Ledger, run_ids: Sequence[int]) -> dict[int, Break]:
     wanted = select(*(RUNS.c[name] for name in names)).where(among(RUNS.c.id, run_ids))
     with ledger.reading() as connection, ExitStack() as stack:
         rows = connection.execute(wanted.order_by(RUNS.c.id)).all()
+        runs = {row.id: dict(zip(names, row, strict=True)) for row in rows}
         heads = defaultdict[int, dict[int, str]](dict)
         stored = summaries.where(among(SUMMARIES.c.run, run_ids)).union_all(links)
         for run, horizon, head in connection.execute(stored).all():
             if heads[run].setdefault(horizon, head) != head:
                 heads[run][horizon] = ""  # one of them is wrong
+        _end_open_runs(connection, runs, heads)
         cursors = {}
         for table in row_tables():
             ordered = select(table).where(among(table.c.run, run_ids)).order_by(*table.primary_key)
@@ -140,10 +143,26 @@ def _verify(ledger: Ledger, run_ids: Sequence[int]) -> dict[int, Break]:
                 chain.from_iterable(stack.enter_context(found).partitions(size))
             )
         breaks = {}
-        for columns in (dict(zip(names, row, strict=True)) for row in rows):
+        for columns in runs.values():
             if first := next(_breaks(columns, cursors, heads[columns["id"]]), None):
                 breaks[columns["id"]] = Break(columns["run_key"], *first)
         return breaks
+
+
+def _end_open_runs(
+    connection: Connection, runs: Mapping[int, dict[str, Any]], heads: Mapping[int, dict[int, str]]
+) -> None:
+    """Move the steps and the head of each finished open run to where its chain ends."""
+    ended = [number for number, run in runs.items() if run["steps"] == OPEN]
+    if not ended:
+        return
+    results = select(SUMMARIES.c.run, SUMMARIES.c.details).where(among(SUMMARIES.c.run, ended))
+    lengths = dict.fromkeys(ended, 1)  # a chain without its summary must not be followed to `OPEN`
+    for number, details in connection.execute(results.where(SUMMARIES.c.horizon == OPEN)).all():
+        lengths[number] = stored_steps(OPEN, details) % OPEN or 1
+    for number, length in lengths.items():
+        runs[number]["steps"] = length
+        heads[number][length] = heads[number].pop(OPEN, "")
 
 
 class _Steps:

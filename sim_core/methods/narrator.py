@@ -6,6 +6,7 @@ from typing import ClassVar
 
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.text.messages import counted
 
@@ -22,7 +23,14 @@ class Narrator:
 
     def plan_notes(self, n_runs: int) -> list[Note]:
         """Return what a dry run says about the runs."""
-        return [Note("runs", f"{n_runs} of {counted(self.config.simulation.steps, 'step')}")]
+        return [Note("runs", self.runs_in_words(n_runs))]
+
+    def runs_in_words(self, n_runs: int) -> str:
+        """Return the number of runs with their length."""
+        steps = self.config.simulation.steps
+        if steps == OPEN:
+            return f"{n_runs}, each until the model ends it"
+        return f"{n_runs} of {counted(steps, 'step')}"
 
     def opening_note(self) -> str:
         """Return what to tell the user before the first round, if anything."""

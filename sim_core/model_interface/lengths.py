@@ -1,4 +1,15 @@
-"""The capability of a model whose own settings say how many steps a run takes."""
+"""The lengths of runs that `simulation.steps` does not give.
+
+A model's own settings may say how many steps a run takes (`OwnLength`). Or nobody knows it before
+the run has ended. Such an *open run* has the horizon `OPEN`:
+
+- The engine treats it as any other run that stops early. Its segments end at checkpoints, and the last
+  one ends at `OPEN`, with the run's `length` in its details.
+- The steps from `length` to `OPEN` are neither stored nor hashed (`stored_steps`), so they cost nothing.
+- `OPEN` is no number of steps that anybody has asked for, so no output shows it or computes with it.
+
+`user_models/run_length.py` decides which runs are open, and what keeps them from going on for ever.
+"""
 
 from __future__ import annotations
 
@@ -6,6 +17,24 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Capability
+
+OPEN = 9_999_991
+"""A horizon within the ledger's limits that nobody would choose. It is stored, so it never changes."""
+
+
+def stored_steps(steps: int, details: Mapping[str, Any] | None) -> int:
+    """Return how many steps the ledger holds of a run that has got as far as `steps`.
+
+    >>> stored_steps(100, {"length": 75}), stored_steps(OPEN, {"length": 75})
+    (100, 75)
+    """
+    length = (details or {}).get("length")
+    return max(1, length) if steps == OPEN and isinstance(length, int) else steps
+
+
+def horizon_in_words(steps: int) -> str:
+    """Return what follows "at step 50 of"."""
+    return "a run without a set length" if steps == OPEN else f"{steps:,}"
 
 
 class OwnLength(Capability):

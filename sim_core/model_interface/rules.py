@@ -9,6 +9,8 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection
 
+from quorumlab.sim_core.model_interface.lengths import stored_steps
+
 RunColumns = Mapping[str, Any]
 """A run as the ledger returns it, by column."""
 CHAIN = "the chain recomputes"
@@ -75,7 +77,7 @@ class Rules:
         """
         settings = [self.settings(run) for run in runs]
         numbers = [
-            (run["id"], run["horizon"], *found.values())
+            (run["id"], stored_steps(run["horizon"], run.get("details")), *found.values())
             for run, found in zip(runs, settings, strict=True)
         ]
         rows = ", ".join(

@@ -19,6 +19,7 @@ import msgspec
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOutput
+from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.durations import in_units
 
@@ -53,7 +54,9 @@ class Executing:
         """Return the run's location, elapsed time and current step."""
         if self.is_compiling:
             return f"on {self.place}, which is compiling the model"
-        step = f", at step {self.step:,} of {self.steps:,}" if self.steps > 1 else ""
+        step = (
+            f", at step {self.step:,} of {horizon_in_words(self.steps)}" if self.steps > 1 else ""
+        )
         usual = f"; others took {in_units(self.usual_seconds or 0)}" if self.is_late else ""
         return f"on {self.place} for {in_units(self.seconds)}{step}{usual}"
 

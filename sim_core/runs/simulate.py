@@ -36,6 +36,7 @@ from quorumlab.sim_core.config.experiment import ProfileKind
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
 from quorumlab.sim_core.model_interface.capabilities import Branching, OwnEntries
 from quorumlab.sim_core.model_interface.entries import Entries
+from quorumlab.sim_core.model_interface.lengths import horizon_in_words, stored_steps
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.outputs import FilePlace, Outputs
 from quorumlab.sim_core.model_interface.simulation import (
@@ -163,6 +164,11 @@ class Segment:
     outputs: Outputs | None = None
 
     @property
+    def n_steps(self) -> int:
+        """The number of its steps. An open run has none after its end."""
+        return stored_steps(self.next_step, self.details) - self.first_step
+
+    @property
     def has_files(self) -> bool:
         """Whether the segment has files to store outside the ledger."""
         return bool(self.files or self.large_files or self.outputs)
@@ -250,7 +256,8 @@ def simulate_replicates(
         fault_point("step")
         if clock() > deadline:
             limit = f"{spec.max_seconds:g}"
-            raise RunTimeout(run=spec.run_key[:12], limit=limit, step=n_done, steps=spec.steps)
+            steps = horizon_in_words(spec.steps)
+            raise RunTimeout(run=spec.run_key[:12], limit=limit, step=n_done, steps=steps)
 
     while True:
         first = step
@@ -291,7 +298,7 @@ def simulate_replicates(
             raise RunTooLarge(
                 run=spec.run_key[:12],
                 step=step,
-                steps=spec.steps,
+                steps=horizon_in_words(spec.steps),
                 held=f"{used_mb:,.0f}",
                 limit=spec.memory_mb,
             )
@@ -311,9 +318,10 @@ def _segment(
     if OwnEntries.of(model).has_series:
         # A function is a run of one step, and the lists that it returns may have any length.
         is_one_call = run.steps == 1 and progress.state is None
-        series = storable_series(progress, None if is_one_call else step - first)
+        end = stored_steps(step, progress.details)
+        series = storable_series(progress, None if is_one_call else end - first)
         spans = [Span(first, name, values) for name, values in series.items()]
-        blocks, head = series_blocks(model, head, spans, first, step)
+        blocks, head = series_blocks(model, head, spans, first, end)
     else:
         blocks = chain_blocks(head, first, [b"".join(kinds) for kinds in progress.digests])
         head = blocks[-1].hash if blocks else head

@@ -225,7 +225,9 @@ class BatchSegments:
         key = segment.run_key
         n_steps = segment.next_step - segment.first_step
         is_over = segment.is_last
-        self.done[key] = self.done[key].advanced(n_steps, is_over=is_over, shared=segment.shared)
+        self.done[key] = self.done[key].advanced(
+            segment.n_steps, is_over=is_over, shared=segment.shared
+        )
         self._context.steps += n_steps
         if self._context.warm_ups is not None and segment.checkpoint is not None:
             self._context.warm_ups.note(self.claims[key].run, self._specs[key], segment.next_step)

@@ -34,6 +34,7 @@ import numpy as np
 
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.model_interface.capabilities import Branching
+from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTION, WRITTEN_AGAIN
 from quorumlab.sim_core.runs.batch import RunError
 from quorumlab.sim_core.runs.same_run import Difference, Part, RunContent, compare_contents
@@ -166,7 +167,7 @@ def _repeat_with_retries(spec: RunSpec, checkpoint: bytes, context: BatchContext
 
 
 def _repeat_once(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repeat:
-    series = defaultdict[str, Any](lambda: np.full(spec.steps, np.nan))
+    spans: list[tuple[int, str, str]] = []
     has_started_over = False
     with closing(context.executor.follow([(spec, checkpoint)])) as items:  # type: ignore[type-var]
         last = None
@@ -179,12 +180,15 @@ def _repeat_once(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Re
                 _handle_heartbeat(item, context)
             elif isinstance(item, Segment):
                 has_started_over |= item.first_step == 0
-                for name, text in item.series.items():
-                    values = decode_values(text)
-                    series[name][item.first_step : item.first_step + len(values)] = values
+                spans += ((item.first_step, name, text) for name, text in item.series.items())
                 last = item
     if last is None or not last.is_last:
         raise Interrupted("the experiment was stopped")
+    n_steps = stored_steps(spec.steps, last.details)
+    series = defaultdict[str, Any](lambda: np.full(n_steps, np.nan))
+    for first, name, text in spans:
+        values = decode_values(text)
+        series[name][first : first + len(values)] = values
     content = RunContent.of_result(last.metrics, last.details, {})
     content = replace(content, series=dict(series), head=last.head.hex())
     return _Repeat(content, has_started_over, list(last.details.get("warnings", ())))

@@ -49,6 +49,7 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.model_interface.evidence import Evidence
+from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.batch import Attachment, Job, RunError, run_error
@@ -209,7 +210,12 @@ class _Work:
             return True
         spec = self._specs[key]
         step = heartbeat.look.step
-        error = RunTimeout(run=key[:12], limit=f"{spec.max_seconds:g}", step=step, steps=spec.steps)
+        error = RunTimeout(
+            run=key[:12],
+            limit=f"{spec.max_seconds:g}",
+            step=step,
+            steps=horizon_in_words(spec.steps),
+        )
         self._fail(run_error(key, error, Evidence(step, heartbeat.look.stack()), heartbeat.seconds))
         self._return_runs(list(self._specs))
         return False

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.ledger.store import Claim
+from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.sim_core.runs.batch import RunError
 from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
@@ -62,7 +63,7 @@ class UnfinishedRuns:
         if error.seconds:
             where += f" after {in_units(error.seconds)}"
         if claim.horizon > 1:
-            where += f", at step {error.evidence.step:,} of {claim.horizon:,}"
+            where += f", at step {error.evidence.step:,} of {horizon_in_words(claim.horizon)}"
         files[FAILURE] = f"{where}\n{error.message}\n".encode(errors="replace")
         with self._writing():
             run_files = RunFiles(self._session.workspace.folder)

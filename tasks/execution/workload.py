@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from statistics import fmean
 
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.activity import Activity, Executing
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.watch import Heartbeat
@@ -158,7 +159,7 @@ def _seconds_left(
     by_steps = {
         point: run.seconds / len(run.run_keys) * run.steps / (run.step - first_step)
         for point, first_step, run in executing
-        if run.step > first_step
+        if run.step > first_step and run.steps != OPEN
     }
     known = by_steps | usual
     if not executing or not known:

@@ -36,6 +36,7 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.metrics.expressions import MISSING, parse_expression, parse_threshold
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
@@ -68,6 +69,7 @@ def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
     """Return the settings of each point, given one of its runs. Model parameters come first."""
     values = {
         index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
+        | ({"simulation.steps": None} if run.horizon == OPEN else {})
         | dict.fromkeys(run.drawn or (), "drawn")
         | ({"seed": "given"} if run.seed_is_given else {})
         | ({PART: run.origin.part} if run.origin.parts else {})

@@ -208,7 +208,7 @@ class Telemetry:
 
     def segment(self, batch: Any, segment: Segment, spec: RunSpec) -> None:
         """Count a segment (a chunk of a run's steps) that has arrived from a worker."""
-        n_steps = segment.next_step - segment.first_step
+        n_steps = segment.n_steps
         seconds = segment.resources.wall_seconds
         with self._lock:
             self._progressed = self._clock()

@@ -9,6 +9,7 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.prose import Cited, equations, span_of
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.text.messages import MAX_NAMED
 from quorumlab.tasks.report.origin import Origin, code_of
 from quorumlab.tasks.report.references import REFERENCES
@@ -69,6 +70,11 @@ def _describe_model(records: Sequence[RunRecord], config: ExperimentConfig, orig
         steps = span_of(horizons, "step")
         if any(r.details.get("length", r.horizon) < r.horizon for r in records):
             steps = f"at most {steps}"
+        if OPEN in horizons:
+            text += " The model ended its runs itself."
+            steps = span_of(
+                {r.details.get("length", r.steps) for r in records if r.metrics} or {0}, "step"
+            )
         unit = "" if time.unit == "step" else f" of {time.per_step:g} {time.unit}"
         text += f" Each run had {steps}{unit}."
     return text

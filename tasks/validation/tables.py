@@ -24,6 +24,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.small_files import StoredFile
@@ -78,7 +79,8 @@ def read_table(
         WorkspaceError: a file is missing or damaged.
     """
     if name == STEPS:
-        n = max(1, min(RUNS_AT_ONCE, STEPS_AT_ONCE // max(run.horizon for run in runs)))
+        longest = max(stored_steps(run.horizon, run.details) for run in runs)
+        n = max(1, min(RUNS_AT_ONCE, STEPS_AT_ONCE // longest))
         for first in range(0, len(runs), n):
             steps = dict(_steps(ledger, runs[first : first + n], wanted))
             for run in runs[first : first + n]:

@@ -25,6 +25,7 @@ from quorumlab.sim_core.findings.in_detail import in_detail
 from quorumlab.sim_core.findings.of_points import compared
 from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.metrics.meanings import Definition, directed, merged
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.slices import Where
@@ -298,7 +299,9 @@ def _caveats(records: Sequence[RunRecord], report: Report) -> list[str]:
     """Return caveats to print below the comparison."""
     notes = []
     horizons = {record.horizon for record in records}
-    if len(horizons) > 1:
+    if len(horizons) > 1 and OPEN in horizons:
+        notes.append("runs that went to their own end are compared with runs of a set length")
+    elif len(horizons) > 1:
         notes.append(
             f"runs of different lengths are compared ({min(horizons)} to {max(horizons)} steps): "
             "counts grow with steps"

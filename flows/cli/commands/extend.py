@@ -14,6 +14,7 @@ from quorumlab.flows.config.overrides import quote_options, refuse_hostile
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import continuation_of
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shown
 
@@ -100,6 +101,8 @@ def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
     name = config.experiment.name
     values = config.model_dump(mode="json") | point.settings
     old_steps = values["simulation"]["steps"]
+    if old_steps == OPEN:
+        raise ConfigurationError(f"the runs of {name} go on until the model ends them. {INSTEAD}")
     if old_steps != config.simulation.steps:
         raise ConfigurationError(f"the points of {name} differ in {STEPS}. {INSTEAD}")
     if steps < old_steps:

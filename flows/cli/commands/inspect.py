@@ -44,6 +44,7 @@ from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationR
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
 from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
@@ -150,7 +151,8 @@ def _list_runs(
     labels = {point: printable(label_of(experiment, row)) for point, row in row_by_point.items()}
 
     def cells(row: RunRow) -> list[str]:
-        steps = f"{row.steps_done}/{row.horizon}"
+        steps = str(stored_steps(row.steps_done, row.details))
+        steps += "" if row.horizon == OPEN else f"/{row.horizon}"
         head = (row.ledger_head or "-")[:12]
         values = [row.run_key[:12], labels[row.point], str(row.replicate), row.state, steps, head]
         if resumes:
@@ -267,7 +269,7 @@ def verify_workspace(
         for chain_break in verify_runs(ledger, rows.values()).values():
             place = f"run {chain_break.run_key[:12]}, step {chain_break.step}, {chain_break.entry}"
             broken.append(f"{place}: {chain_break.message}")
-        n_steps = sum(row.steps for row in rows.values())
+        n_steps = sum(stored_steps(row.steps, row.details) for row in rows.values())
         console.print(f"{len(rows)} chains recomputed over {n_steps:,} blocks")
         broken += _broken_tables(workspace, uses, chosen, console)
         for model in sorted({r.config["model"] for r in rows.values() if model_of(r) is ABSENT}):

@@ -15,6 +15,7 @@ import numpy as np
 from quorumlab.flows.speed.estimates.stopwatch import Stopwatch
 from quorumlab.sim_core.ledger.checkpoint_rows import KEPT_CHECKPOINTS
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing, Rehearsing
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import (
     ExecutionOptions,
     Progress,
@@ -114,7 +115,8 @@ class _Observer:
             self._first_report = now, n_done
         since, n_before = self._first_report or (now, n_done)
         is_late = spent > self._max_seconds
-        if n_done > n_before and (is_late or now - since > self._stepping_seconds):
+        is_due = is_late or now - since > self._stepping_seconds
+        if n_done > n_before and is_due and self._steps != OPEN:  # its rest is unknown
             remaining = (self._steps - n_done) * (now - since) / (n_done - n_before)
             raise _TimeIsOver(spent + remaining, n_done)
         if is_late:

@@ -15,7 +15,6 @@ from quorumlab.sim_core.methods.until.method import UntilMethod
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
-from quorumlab.sim_core.text.messages import counted
 
 
 class UntilPlanner(Planner):
@@ -57,7 +56,7 @@ class UntilNarrator(Narrator):
     def plan_notes(self, n_runs: int) -> list[Note]:
         """Say that more runs may follow."""
         more = f"at first, at most {_maximum(self.config)} replicates of a point"
-        return [Note("runs", f"{n_runs} of {counted(self.config.simulation.steps, 'step')} {more}")]
+        return [Note("runs", f"{self.runs_in_words(n_runs)} {more}")]
 
 
 def _maximum(config: ExperimentConfig) -> int:
