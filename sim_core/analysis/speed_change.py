@@ -108,7 +108,8 @@ def change_of(
     middle = log_difference.difference or 0.0
     if log_difference.sd is None:
         return Change(math.exp(middle), 0.0, math.inf, n, threshold)
-    low, high = (
-        middle if end is None else end for end in (log_difference.ci_low, log_difference.ci_high)
-    )
+    # A few timings cannot show a skewness, and their logarithms have little.
+    margin = log_difference.t_margin or 0.0
+    low = middle - margin
+    high = middle + margin
     return Change(math.exp(middle), math.exp(low), math.exp(high), n, threshold)

@@ -5,6 +5,7 @@ REFERENCES = {
     "Beaumont et al. 2002": "Beaumont MA, Zhang W, Balding DJ (2002). Approximate Bayesian computation in population genetics. Genetics 162, 2025-2035.",
     "Campolongo et al. 2007": "Campolongo F, Cariboni J, Saltelli A (2007). An effective screening design for sensitivity analysis of large models. Environmental Modelling & Software 22, 1509-1518.",
     "Cornuet et al. 2012": "Cornuet JM, Marin JM, Mira A, Robert CP (2012). Adaptive multiple importance sampling. Scandinavian Journal of Statistics 39, 798-812.",
+    "Hall 1992": "Hall P (1992). On the removal of skewness by transformation. Journal of the Royal Statistical Society B 54, 221-228.",
     "Holm 1979": "Holm S (1979). A simple sequentially rejective multiple test procedure. Scandinavian Journal of Statistics 6, 65-70.",
     "Kim and Nelson 2001": "Kim SH, Nelson BL (2001). A fully sequential procedure for indifference-zone selection in simulation. ACM Transactions on Modeling and Computer Simulation 11, 251-273.",
     "McKay et al. 1979": "McKay MD, Beckman RJ, Conover WJ (1979). A comparison of three methods for selecting values of input variables in the analysis of output from a computer code. Technometrics 21, 239-245.",

@@ -23,13 +23,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from quorumlab.sim_core.analysis.comparison.cautions import FEW_RUNS, MEASURED_ONCE, unseen_outcome
+from quorumlab.sim_core.analysis.comparison.cautions import MEASURED_ONCE, on_few_replicates
 from quorumlab.sim_core.analysis.comparison.claims import (
     ONLY_IF_EXACT,
     Claim,
 )
 from quorumlab.sim_core.analysis.comparison.comparison import Comparison, most_significant
-from quorumlab.sim_core.analysis.comparison.differences import EXACT, SignificanceTest
+from quorumlab.sim_core.analysis.comparison.differences import SignificanceTest
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, some
 from quorumlab.sim_core.analysis.comparison.further import on_curves, on_inputs, on_ranges
@@ -52,7 +52,7 @@ from quorumlab.sim_core.analysis.intervals import Interval, in_words, mean_and_r
 from quorumlab.sim_core.metrics.meanings import Direction
 from quorumlab.sim_core.metrics.outcomes import as_subject
 
-__all__ = ["CAUTION", "FEW_RUNS", "Answer", "Statement", "answer_of"]
+__all__ = ["CAUTION", "Answer", "Statement", "answer_of"]
 
 MAX_FINDINGS = 8
 MAX_OTHERS = 3
@@ -302,9 +302,7 @@ def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
     yield from on_last_values(report)
     yield from on_ranges(report)
     yield from filter(None, [_legend(report, shown)])
-    line = few_runs(report)
-    if line:
-        yield line
+    yield from on_few_replicates(_sizes_of_tested_findings(report))
     if not report.rankings and not report.tornados and report.n_points >= MIN_POINTS:
         yield "To find the best point, run compare with --metric NAME:higher or :lower."
     if report.hint and shown:
@@ -323,19 +321,10 @@ def _legend(report: Report, shown: Sequence[Comparison]) -> str:
     )
 
 
-def few_runs(report: Report) -> str:
-    """Return a note that rare outcomes may be missing, if the runs are few enough to need it."""
-    judged = (
-        comparison
-        for comparison in report.comparisons
-        if comparison.found.p is not None or comparison.is_fact
-    )
-    judged = (comparison for comparison in judged if comparison.metric not in report.batched)
-    sizes = [
-        min(comparison.found.n, comparison.found.n_baseline)
-        for comparison in judged
-        if comparison.found.test not in EXACT
-    ]
-    if report.is_exact or not sizes or min(sizes) > FEW_RUNS:
-        return ""
-    return f"Rare outcomes may not show yet: {unseen_outcome(min(sizes), report.alpha)}."
+def _sizes_of_tested_findings(report: Report) -> Iterator[int]:
+    """Yield the number of runs behind each finding that rests on a t test."""
+    for comparison in report.comparisons:
+        estimate = comparison.found
+        is_t_test = estimate.test in (SignificanceTest.PAIRED_T, SignificanceTest.WELCH)
+        if comparison.is_finding and is_t_test and comparison.metric not in report.batched:
+            yield min(estimate.n, estimate.n_baseline)

@@ -1,9 +1,7 @@
-"""Reasons to doubt a verdict that its p-value does not show: missing runs, folds and shared work.
+"""Reasons to doubt a verdict that its p-value does not show: missing runs and shared work.
 
 Every verdict could be wrong, and a caution on every verdict would soon be ignored. A claim
-therefore gets a `Caution` only if the runs show something that could overturn it. Limits that apply
-to all claims, such as that five runs can miss a rare outcome, are stated once below the answer
-(`unseen_outcome`).
+therefore gets a `Caution` only if the runs show something that could overturn it.
 
 A check gets the claim as `Evidence`. Without a `margin`, the claim is that the difference is not 0.
 With a `margin`, the claim is that the difference is smaller than the margin.
@@ -11,9 +9,7 @@ With a `margin`, the claim is that the difference is smaller than the margin.
     what was seen                               checked by
     runs without a finite value                 `missing_runs`, `could_be_turned`
     unpaired runs that reverse the order        `against_pairs`
-    folds that share their training data        `fold_caution`
     times that are not those of one run         `resource_cautions`, `are_timed_apart`
-    long tails, two groups, mostly zeros        `tails.py`
     runs that end before the others             `early_ends.py`
     a value that the model may have reset       `Column.reading_cautions`
 
@@ -28,7 +24,7 @@ is higher both times, so the verdict stands, with the caution that 1 of 10 runs 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -36,15 +32,13 @@ import numpy as np
 from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.differences import (
     Difference,
-    SignificanceTest,
     difference_of,
 )
-from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, probability
+from quorumlab.sim_core.analysis.comparison.formatting import apart
 from quorumlab.sim_core.analysis.comparison.pairing import Key, Observations, RunValues, sample
 from quorumlab.sim_core.analysis.events import (
     RARE,
     Values,
-    unseen_share,
 )
 from quorumlab.sim_core.analysis.measurements import (
     PEAK,
@@ -69,9 +63,8 @@ SEED_WITHOUT_EFFECT = Caution(
     "all replicates of each point are identical",
     ", so check that the seed has an effect. If the model has no randomness, set comparison.deterministic=true",
 )
-FOLDS_OVERLAP = Caution("folds overlap", ", so this is too certain")
-FEW_RUNS = 20
-"""Up to this many runs per point, the answer notes that rare outcomes may have been missed."""
+FEW_REPLICATES = 10
+"""With fewer replicates, skewness cannot be estimated, so its correction does not help."""
 
 
 @dataclass(frozen=True)
@@ -97,6 +90,7 @@ class Evidence:
         alpha: float,
         *,
         is_binary: bool,
+        n_folds: int | None = None,
     ) -> Evidence:
         """Return the difference between two of the points.
 
@@ -105,6 +99,7 @@ class Evidence:
             labels: The labels of the point and of the baseline.
             alpha: The error rate of the confidence interval.
             is_binary: Whether the metric is 0 or 1, and so gets an exact test.
+            n_folds: The number of folds, if the runs are those of a cross-validation.
         """
         observations = sample(points[labels[0]], points[labels[1]])
         difference = difference_of(
@@ -113,19 +108,9 @@ class Evidence:
             is_paired=observations.is_paired,
             alpha=alpha,
             is_binary=is_binary,
+            n_folds=n_folds,
         )
         return cls(labels, observations, difference, alpha)
-
-    @property
-    def room(self) -> float:
-        """How far the interval could move before the claim no longer holds."""
-        estimate = self.found
-        ends = [
-            abs(end)
-            for end in (estimate.ci_low, estimate.ci_high, estimate.difference)
-            if end is not None
-        ]
-        return min(ends) if self.margin is None else self.margin - max(ends)
 
     @property
     def n(self) -> int:
@@ -191,14 +176,15 @@ def could_be_turned(evidence: Evidence) -> bool:
     return not (low > 0 if (evidence.found.difference or 0) > 0 else high < 0)
 
 
-def unseen_outcome(n: int, alpha: float) -> str:
-    """Describe how common an outcome can be although no run has shown it.
+def on_few_replicates(sizes: Iterable[int]) -> Iterator[str]:
+    """Yield what findings assume if the user has chosen very few replicates.
 
-    >>> unseen_outcome(5, 0.05)
-    '5 runs can miss an outcome that has a chance of up to 52 %'
+    >>> list(on_few_replicates([5, 30])), list(on_few_replicates([30]))
+    (['With 5 replicates, the tests assume normal results. Skewed ones need 30.'], [])
     """
-    chance = percent(unseen_share(n, alpha))
-    return f"{n:,} runs can miss an outcome that has a chance of up to {chance}"
+    n = min(sizes, default=FEW_REPLICATES)
+    if n < FEW_REPLICATES:
+        yield f"With {n} replicates, the tests assume normal results. Skewed ones need 30."
 
 
 def against_pairs(evidence: Evidence) -> Caution | None:
@@ -211,18 +197,6 @@ def against_pairs(evidence: Evidence) -> Caution | None:
     return Caution(
         "with the runs that have no partner", f", the order is reversed ({mean} vs {baseline_mean})"
     )
-
-
-def fold_caution(found: Difference, n_folds: int) -> Caution:
-    """Return the caution for a cross-validation, with the p-value of Nadeau and Bengio (2003)."""
-    from scipy import stats
-
-    if found.test != SignificanceTest.PAIRED_T or not found.sd or found.difference is None:
-        return FOLDS_OVERLAP
-    error = found.sd * (1 / found.n + 1 / (n_folds - 1)) ** 0.5
-    p = 2 * float(stats.t.sf(abs(found.difference) / error, found.n - 1))
-    corrected = f" (corrected for overlap alone, {probability(p)})"
-    return FOLDS_OVERLAP._replace(rest=FOLDS_OVERLAP.rest + corrected)
 
 
 def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:

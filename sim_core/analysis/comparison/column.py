@@ -33,13 +33,11 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
     Evidence,
     against_pairs,
     are_timed_apart,
-    fold_caution,
 )
 from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions
-from quorumlab.sim_core.analysis.comparison.differences import EXACT, SignificanceTest
+from quorumlab.sim_core.analysis.comparison.differences import EXACT
 from quorumlab.sim_core.analysis.comparison.early_ends import Courses, early_ends
 from quorumlab.sim_core.analysis.comparison.pairing import Key, Observations, RunValues, sample
-from quorumlab.sim_core.analysis.comparison.tails import Tails
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, is_constant, scale_of
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 from quorumlab.sim_core.metrics.outcomes import Outcome
@@ -100,11 +98,6 @@ class Column:
         return {label: values for label, values in finite.items() if len(values)}
 
     @cached_property
-    def tails(self) -> Tails:
-        """The tails of the values."""
-        return Tails(self.finite)
-
-    @cached_property
     def is_last_step(self) -> bool:
         """Whether the metric is the last value of a series."""
         return any(self.courses.values())
@@ -150,7 +143,9 @@ class Column:
 
     def evidence(self, label: str, other: str) -> Evidence:
         """Return the difference between two points."""
-        return Evidence.of(self.points, (label, other), self.alpha, is_binary=self.is_binary)
+        return Evidence.of(
+            self.points, (label, other), self.alpha, is_binary=self.is_binary, n_folds=self.n_folds
+        )
 
     def are_facts(self, *labels: str) -> bool:
         """Return whether each given point is constant, and an ignored seed cannot be the cause."""
@@ -251,15 +246,7 @@ class Column:
                     )
         if claim.margin is None:
             yield against_pairs(claim)
-        if self.n_folds:
-            yield fold_caution(claim.found, self.n_folds)
-        elif claim.found.test in EXACT:
+        if claim.found.test in EXACT:
             sides = (claim.sample.values, claim.sample.baseline)
             if not self.has_chance and all(map(is_constant, sides)):
                 yield SEED_WITHOUT_EFFECT
-        elif not (
-            self.is_exact
-            or claim.found.test == SignificanceTest.NONE
-            or self.is_shifted(claim.sample)
-        ):
-            yield self.tails.caution(claim)

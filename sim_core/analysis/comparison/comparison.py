@@ -109,20 +109,27 @@ class Comparison:
         return self._amount(1)
 
     def _margin(self, scale: int = 1) -> float | None:
-        """Return the longer side of the difference's confidence interval."""
+        """Return the margin of error over draws, as that of a mean (`margin_of`)."""
         estimate = self.found
         if estimate.difference is None or estimate.ci_low is None or estimate.ci_high is None:
             return None
+        if not self._is_of_events:
+            return scale * (estimate.t_margin or 0.0)
         return scale * max(
             estimate.ci_high - estimate.difference, estimate.difference - estimate.ci_low
         )
+
+    @property
+    def _is_of_events(self) -> bool:
+        return self.sample is not None and are_events([*self.sample.values, *self.sample.baseline])
 
     def _amount(self, scale: int) -> str:
         estimate = self.found
         if estimate.difference is None:
             return "-"
-        ends = (None if end is None else scale * end for end in (estimate.ci_low, estimate.ci_high))
-        return with_interval(scale * estimate.difference, *ends)
+        figures = estimate.ci_low, estimate.ci_high, self.smallest_effect
+        low, high, smallest = (None if figure is None else scale * figure for figure in figures)
+        return with_interval(scale * estimate.difference, low, high, smallest)
 
     @property
     def sentence(self) -> str:
@@ -141,7 +148,7 @@ class Comparison:
         """The claim in its parts."""
         points = self.point, self.baseline
         if self.spread is not None and self.verdict in (*FINDINGS, Verdict.UNCERTAIN):
-            if self.sample is not None and are_events([*self.sample.values, *self.sample.baseline]):
+            if self._is_of_events:
                 share, baseline_share = (
                     percent(mean or 0.0) for mean in (self.found.mean, self.found.baseline_mean)
                 )

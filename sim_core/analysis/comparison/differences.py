@@ -8,10 +8,8 @@ result into a verdict. `difference_of` takes the first case that fits:
     the difference has no variance          `_constant`: equal, mere copies, or the sign test
     anything else                           the paired t test, or else Welch's
 
-Skewed values get no test of their own, because a test of ranks would not compare means. They get a
-caution (`tails.py`). docs/explanation/statistics.md has the formulas and the sources.
-
-Resampling is no remedy for skewed values either, because it cannot show a tail that the sample lacks.
+The t tests count only as far as Hall's correction for skewness agrees (`skewness.py`). A test of
+ranks would not compare means. docs/explanation/statistics.md has the formulas and the sources.
 """
 
 from __future__ import annotations
@@ -26,6 +24,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.analysis.comparison.skewness import SumOfMeans
 from quorumlab.sim_core.analysis.events import (
     ROUNDING,
     Values,
@@ -80,6 +79,13 @@ class Difference:
     variance_saved: float | None = None
     """Share of the variance that common random numbers removed."""
 
+    @property
+    def t_margin(self) -> float | None:
+        """The margin of the plain t interval. The correction for skewness widens only one side."""
+        if self.difference is None or self.ci_low is None or self.ci_high is None:
+            return None
+        return min(self.ci_high - self.difference, self.difference - self.ci_low)
+
 
 def difference_of(
     values: Values,
@@ -88,11 +94,12 @@ def difference_of(
     is_paired: bool,
     alpha: float = 0.05,
     is_binary: bool | None = None,
+    n_folds: int | None = None,
 ) -> Difference:
     """Return the difference of two samples, with an interval of the level `alpha`.
 
-    Uses a paired t test, or Welch's t test for independent samples. A metric that is 0 or 1 gets an
-    exact test.
+    Uses a paired t test, or Welch's t test for independent samples, with the correction for
+    skewness. A metric that is 0 or 1 gets an exact test.
 
     Args:
         values: The values of the point.
@@ -100,6 +107,7 @@ def difference_of(
         is_paired: Whether values at the same index form a pair.
         alpha: The error rate of the interval.
         is_binary: Whether the metric is 0 or 1. By default, this is inferred from the samples.
+        n_folds: The number of folds, if the values are those of a cross-validation.
 
     >>> found = difference_of(np.array([3.0, 4.0, 6.0]), np.array([1.0, 3.0, 3.0]), is_paired=True)
     >>> found.difference, round(found.ci_low, 3), round(found.p, 4)
@@ -117,7 +125,7 @@ def difference_of(
     elif estimate.sd is not None and estimate.sd <= ROUNDING:
         estimate = _constant(estimate, are_copies=not is_paired or is_constant(baseline))
     elif estimate.sd is not None:
-        estimate = _tested(estimate, values, baseline, alpha)
+        estimate = _tested(estimate, values, baseline, alpha, n_folds)
     scaled_fields = ("mean", "baseline_mean", "difference", "sd", "ci_low", "ci_high")
     given = {name: getattr(estimate, name) for name in scaled_fields}
     return replace(
@@ -125,7 +133,9 @@ def difference_of(
     )
 
 
-def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: bool) -> float:
+def p_of_lead(
+    values: Values, others: Values, *, is_paired: bool, is_binary: bool, n_folds: int | None = None
+) -> float:
     """Return the one-sided p-value for a higher mean of `values`; 1 if nothing can be tested.
 
     These are the tests of `difference_of`, fast enough for every pair of points.
@@ -135,6 +145,7 @@ def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: boo
         others: The values of the other point.
         is_paired: Whether values at the same index form a pair.
         is_binary: Whether the metric is 0 or 1, and so gets an exact test.
+        n_folds: The number of folds, if the values are those of a cross-validation.
 
     >>> a, b = np.array([3.0, 4.0, 6.0]), np.array([1.0, 3.0, 3.0])
     >>> round(p_of_lead(a, b, is_paired=True, is_binary=False), 4)
@@ -153,17 +164,24 @@ def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: boo
     scale = scale_of(values, others)
     values = values / scale
     others = others / scale
-    lead = values.mean() - others.mean()
-    parts = [values - others] if is_paired else [values, others]
-    variances = [part.var(ddof=1) / len(part) for part in parts]
-    variance = sum(variances)
-    if variance <= ROUNDING**2:
-        return 0.5 ** len(values) if lead > ROUNDING and not is_constant(others) else 1.0
-    freedom = variance**2 / sum(
-        part_variance**2 / (len(part) - 1)
-        for part_variance, part in zip(variances, parts, strict=True)
-    )
-    return float(special.stdtr(freedom, -lead / math.sqrt(variance)))
+    lead = _mean_difference(values, others, n_folds, is_paired=is_paired)
+    if lead.error <= ROUNDING:
+        return 0.5 ** len(values) if lead.value > ROUNDING and not is_constant(others) else 1.0
+    return lead.p / 2 if lead.value > 0 else 1 - lead.p / 2
+
+
+def _mean_difference(
+    values: Values, baseline: Values, n_folds: int | None, *, is_paired: bool
+) -> SumOfMeans:
+    """Return the difference of two means with its noise.
+
+    Folds share their training data, so their mean is less certain than that of independent runs.
+    Its variance gets the correction of Nadeau and Bengio (2003).
+    """
+    difference = SumOfMeans.of([values - baseline] if is_paired else [values, -baseline])
+    if n_folds is None:
+        return difference
+    return difference._replace(error=difference.error * math.sqrt(1 + len(values) / (n_folds - 1)))
 
 
 def _estimates(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
@@ -271,49 +289,26 @@ def _means(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
     )
 
 
-def _tested(estimate: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
+def _tested(
+    estimate: Difference, values: Values, baseline: Values, alpha: float, n_folds: int | None
+) -> Difference:
     """Add the result of a t test and the effect size to a difference.
 
     A correction factor makes Cohen's d unbiased (Hedges 1981). The factor is undefined for one
     degree of freedom.
     """
-    from scipy.special import stdtr, stdtrit  # SciPy's t tests take twenty times as long
-
     effect = None
     method = SignificanceTest.PAIRED_T if estimate.is_paired else SignificanceTest.WELCH
-    mean, error, freedom = (_paired if estimate.is_paired else _welch)(values, baseline)
-    tail = (1 - (1 - alpha)) / 2
-    low, high = stdtrit(freedom, [tail, 1 - tail]) * error + mean
-    p = 2 * float(stdtr(freedom, -abs(mean / error)))
+    difference = _mean_difference(values, baseline, n_folds, is_paired=estimate.is_paired)
+    low, high = difference.interval(alpha)
     degrees = estimate.n - 1 if estimate.is_paired else estimate.n + estimate.n_baseline - 2
     if degrees > 1 and estimate.difference is not None and estimate.sd:
         half = degrees / 2
         factor = math.exp(math.lgamma(half) - math.lgamma(half - 0.5)) / math.sqrt(half)
         effect = factor * estimate.difference / estimate.sd
-    low = float(low)
-    high = float(high)
-    return replace(estimate, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
-
-
-def _paired(values: Values, baseline: Values) -> tuple[float, float, float]:
-    """Return the mean difference, its standard error, and the degrees of freedom."""
-    differences = values - baseline
-    return differences.mean(), math.sqrt(_variance_of_mean(differences)), len(differences) - 1
-
-
-def _welch(values: Values, baseline: Values) -> tuple[float, float, float]:
-    """Return the same figures as `_paired`, for independent samples whose variances may differ."""
-    variance = _variance_of_mean(values)
-    baseline_variance = _variance_of_mean(baseline)
-    freedom = (variance + baseline_variance) ** 2 / (
-        variance**2 / (len(values) - 1) + baseline_variance**2 / (len(baseline) - 1)
+    return replace(
+        estimate, test=method, ci_low=low, ci_high=high, p=difference.p, effect_size=effect
     )
-    return values.mean() - baseline.mean(), math.sqrt(variance + baseline_variance), freedom
-
-
-def _variance_of_mean(values: Values) -> float:
-    n = len(values)
-    return float(((values - values.mean()) ** 2).mean() * (n / (n - 1)) / n)
 
 
 def _exact(estimate: Difference, values: Values, baseline: Values, alpha: float) -> Difference:

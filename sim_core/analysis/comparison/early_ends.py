@@ -44,7 +44,8 @@ def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
     common_step = min(all_ends)
     full_length = max(all_ends)
     lengths = Evidence.of(_as_points(ends), last.labels, LENGTH_LEVEL, is_binary=False).found
-    if not lengths.difference or (lengths.p or 0.0) >= LENGTH_LEVEL:
+    # The correction for skewness would make this check less cautious, so it is left out.
+    if not lengths.difference or abs(lengths.difference) <= (lengths.t_margin or 0.0):
         return None
     values = {
         label: {key: course.at(common_step) for key, course in point_courses.items()}

@@ -2,7 +2,8 @@
 
 The F tests do not assume equal variances or correlations. They are those of Greenhouse and
 Geisser (1959) for shared seeds, and of Brunner, Dette and Munk (1997) for independent runs.
-The tests of `sweeps` are stronger, and share only `tail_caution` with this module.
+Each effect is first reduced to the size that the correction for skewness supports. The tests of
+`sweeps` are stronger.
 
 The released tests stay because scripts read their figures from `comparison.json`.
 """
@@ -21,7 +22,6 @@ from quorumlab.sim_core.analysis.comparison.cautions import SEED_WITHOUT_EFFECT
 from quorumlab.sim_core.analysis.comparison.claims import (
     NOT_TESTED,
     ONLY_IF_EXACT,
-    Caution,
     Cautions,
     Claim,
     worded,
@@ -31,8 +31,8 @@ from quorumlab.sim_core.analysis.comparison.differences import holm
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.formatting import apart, probability
 from quorumlab.sim_core.analysis.comparison.pairing import as_values
-from quorumlab.sim_core.analysis.comparison.tails import CONVINCING_PAIRS, OVERTURN, Tails
-from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of, unseen_share
+from quorumlab.sim_core.analysis.comparison.skewness import SumOfMeans, cautious_t
+from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
 
 MAX_POINTS = 1_000
 MAX_LEVELS_SHOWN = 4
@@ -131,60 +131,13 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
         names = tuple(factors[index].name for index in term)
         short = tuple(factors[index].short_name for index in term)
         caution = None
-        if is_shown and p is not None and not column.is_binary:
-            effect = _projection(shape, term) @ means
-            name = " and ".join(short)
-            caution = tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
-        elif is_shown and p is None and not (column.has_chance or column.is_exact):
+        if is_shown and p is None and not (column.has_chance or column.is_exact):
             caution = ONLY_IF_EXACT if column.are_copies else SEED_WITHOUT_EFFECT
         cautions = (timing if is_shown else ()) + ((caution,) if caution else ())
         effects.append(
             Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, cautions, short)
         )
     return tuple(effects)
-
-
-def tail_caution(
-    effect: Values, samples: Sequence[Values], p: float, alpha: float, name: str, *, is_paired: bool
-) -> Caution | None:
-    """Return a caution if the runs on one side of an effect have a long tail towards the other.
-
-    Args:
-        effect: The contribution of the effect to the mean of each point.
-        samples: The values of each point's runs.
-        p: The p-value of the effect.
-        alpha: The significance level.
-        name: The name of the factor or factors in the caution.
-        is_paired: Whether all points have the same seeds, in the same order.
-    """
-    from scipy.special import ndtri
-
-    runs = list(zip(effect, samples, strict=True))
-    centre = np.mean(np.concatenate(samples))
-    sides = {
-        side: [
-            values - values.mean() + centre + offset for offset, values in runs if sign * offset > 0
-        ]
-        for side, sign in (("high", 1), ("low", -1))
-    }
-    if is_paired and len(samples[0]) >= CONVINCING_PAIRS and (effect @ np.array(samples) > 0).all():
-        return None
-    high, low = (np.concatenate(parts) for parts in sides.values())
-    room = (high.mean() - low.mean()) * (1 - ndtri(alpha / 2) / ndtri(max(p, 1e-300) / 2))
-    lowest = min(values.min() for values in samples)
-    if lowest >= 0:  # moving the runs must not hide that they have a floor
-        high = np.maximum(high, 0)
-        low = np.maximum(low, 0)
-    tails = Tails({"high": high, "low": low})
-    min_distance = tails.scaled(room) / unseen_share(min(map(len, samples)), alpha)
-    if tails.against("low", "high", 1, min_distance) or tails.against(
-        "high", "low", -1, min_distance
-    ):
-        return Caution(
-            "a few runs are far from the others",
-            f", and how far depends on {name}. More of those {OVERTURN}",
-        )
-    return None
 
 
 def _projection(shape: Sequence[int], term: Sequence[int]) -> Values:
@@ -219,4 +172,19 @@ def _test(
         noise_freedom = effect_freedom * (sizes[0] - 1)
     else:
         noise_freedom = total**2 / np.sum(np.diag(noise) ** 2 / (sizes - 1))
-    return size, float(fdtrc(effect_freedom, noise_freedom, effect @ effect / total))
+    supported = _supported_share(effect, samples, is_paired=is_paired)
+    ratio = supported**2 * (effect @ effect) / total
+    return size, float(fdtrc(effect_freedom, noise_freedom, ratio))
+
+
+def _supported_share(effect: Values, samples: Sequence[Values], *, is_paired: bool) -> float:
+    """Return the share of an effect that remains after the correction for skewness."""
+    if np.abs(effect).max() <= ROUNDING:
+        return 1.0
+    weights = effect / np.abs(effect).max()
+    weighted = [weight * values for weight, values in zip(weights, samples, strict=True)]
+    along = SumOfMeans.of([np.sum(weighted, axis=0)] if is_paired else weighted)
+    if along.error <= ROUNDING:
+        return 1.0
+    t = along.value / along.error
+    return float(cautious_t(t, along.skewness)) / t

@@ -154,7 +154,7 @@ def explanations(report: Report) -> list[str]:
         return []
     min_difference = plain(report.smallest.relative * MIN_MEAN)
     lines = [
-        f"±: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
+        f"± or [ ]: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
         f"p: Holm-adjusted for {report.family}; significant below {report.alpha:g}.",
         "d: effect size. saved: share of the variance that pairing removed.",
     ]
@@ -181,7 +181,7 @@ def explanations(report: Report) -> list[str]:
         name = shell.quote(undirected[0].metric)
         lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
     if any(comparison.found.test in EXACT for comparison in report.comparisons):
-        lines.append("Metrics that are 0 or 1 get exact tests; [ ] is their interval.")
+        lines.append("Metrics that are 0 or 1 get exact tests.")
     if report.saved and report.is_reproducible:
         saved = median(report.saved)
         verb = "reduced" if saved >= 0 else "increased"

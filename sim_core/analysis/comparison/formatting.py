@@ -8,6 +8,8 @@ from collections.abc import Sequence
 from quorumlab.sim_core.analysis.intervals import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
 from quorumlab.sim_core.text.messages import joined
 
+NEARLY_SYMMETRIC = 0.25
+"""The share by which the shorter side of an interval may be lengthened, to write it with ±."""
 MAX_NAMED = 4
 MAX_NAMED_CHARACTERS = 70
 
@@ -27,18 +29,32 @@ def signed(value: float, half: float | None) -> str:
     return f"{value:+,.{digits}f} ± {half:,.{digits}f}"
 
 
-def with_interval(value: float | None, low: float | None, high: float | None) -> str:
+def with_interval(
+    value: float | None, low: float | None, high: float | None, smallest: float | None = None
+) -> str:
     """Format a difference with its interval, which need not be symmetric.
+
+    If the sides are about equal, ± gives the longer one. But that must not carry the interval
+    across 0 or the `smallest` effect, since it would then contradict the verdict.
 
     >>> with_interval(2, 1, 3), with_interval(0.8, 0.07, 0.99), with_interval(None, None, None)
     ('+2.0 ± 1.0', '+0.80 [0.07, 0.99]', '-')
+    >>> with_interval(3, 1.1, 5.1), with_interval(2, 0.1, 4.1)
+    ('+3.0 ± 2.1', '+2.0 [0.1, 4.1]')
     """
     if value is None or low is None or high is None:
         return "-" if value is None else signed(value, None)
-    if math.isclose(value - low, high - value, rel_tol=0.01):
-        return signed(value, high - value)
-    digits = digits_of((high - low) / 2)
-    return f"{value:+.{digits}f} [{low:.{digits}f}, {high:.{digits}f}]"
+    shorter, longer = sorted([value - low, high - value])
+    limits = [0.0, smallest, -smallest] if smallest else [0.0]
+    crosses = any((low <= limit <= high) != (abs(limit - value) <= longer) for limit in limits)
+    if longer <= (1 + NEARLY_SYMMETRIC) * shorter and not crosses:
+        return signed(value, longer)
+    if shorter < SMALLEST_PLAIN or max(-low, high) >= LARGEST_PLAIN:
+        return f"{value:+.4g} [{low:.4g}, {high:.4g}]"
+    digits = digits_of(shorter)
+    # An end that is close to 0 keeps a digit, which shows on which side it lies.
+    ends = (f"{end:.{max(digits, digits_of(abs(end)) - 1)}f}" for end in (low, high))
+    return f"{value:+.{digits}f} [{', '.join(ends)}]"
 
 
 def apart(values: Sequence[float]) -> list[str]:

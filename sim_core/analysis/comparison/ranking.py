@@ -31,7 +31,6 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import (
-    FOLDS_OVERLAP,
     MANY_MISSING,
     MEASURED_ONCE,
     lacking,
@@ -293,6 +292,7 @@ class _Field:
             observations.baseline,
             is_paired=observations.is_paired,
             is_binary=column.is_binary,
+            n_folds=column.n_folds,
         )
         if p >= column.alpha / (len(column.finite) - 1):
             return False
@@ -409,8 +409,6 @@ def _dropped_early(field: _Field, leader: str, race: Race) -> Caution | None:
 def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> Caution | None:
     """Return a caution for the first point that is only ruled out by doubtful comparisons."""
     column = field.column
-    if column.n_folds:
-        return FOLDS_OVERLAP
     for label in losers[:MAX_CHECKED]:
         ahead = order[: min(order.index(label), MAX_CHECKED)]
         first_doubts: Cautions = ()

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from quorumlab.sim_core.analysis.comparison.cautions import FEW_RUNS
+from quorumlab.sim_core.analysis.comparison.cautions import on_few_replicates
 from quorumlab.sim_core.analysis.comparison.claims import (
     Caution,
     Claim,
@@ -41,6 +41,8 @@ ROOM = 900
 
 ROOM_FOR_DETAILS = 400
 """After this many characters, sentences are brief."""
+FEW_RUNS = 20
+"""Up to this many replicates, the shares of two outcomes are called rough."""
 
 
 def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) -> Answer:
@@ -154,7 +156,7 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
             yield f"To learn the effect of {some(unknown)}, add a point that differs from another in nothing else."
     if any(response.unconfirmed for response in sweep.responses):
         if sizes[-1] <= FEW_SEEDS:
-            yield "So few replicates can confirm little. Run five or more."
+            yield "So few replicates can confirm little. Run 30, which is the default."
         else:
             yield "Unconfirmed: significant by itself, but not among all tests. More replicates can settle it."
         return
@@ -173,3 +175,5 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
         )
         yield f"An effect can hide in the noise of {runs}. Four times as many halve the noise."
         yield from sentences.on_nearest(sweep)
+    elif any(effect.p is not None for effect in first.shown) and not column.batch_sizes:
+        yield from on_few_replicates([median_size])

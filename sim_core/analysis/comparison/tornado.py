@@ -13,6 +13,7 @@ from quorumlab.sim_core.analysis.comparison.differences import difference_of
 from quorumlab.sim_core.analysis.comparison.formatting import apart
 from quorumlab.sim_core.analysis.comparison.over_draws import complete_draws
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
+from quorumlab.sim_core.analysis.comparison.skewness import SumOfMeans
 from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames
 
 
@@ -120,12 +121,9 @@ def _is_clear(column: Column, signs: Mapping[str, int], level: float) -> bool:
 
 
 def _is_clear_without_pairs(column: Column, signs: Mapping[str, int], level: float) -> bool:
-    """Test independent samples, with the degrees of freedom of the smallest."""
-    from scipy.special import stdtrit
-
+    """Test the points as independent samples."""
     samples = [sign * column.finite[label] for label, sign in signs.items()]
-    min_size = min(map(len, samples))
-    if min_size < 2:
+    if min(map(len, samples)) < 2:
         return False
-    error = sum(values.var(ddof=1) / len(values) for values in samples) ** 0.5
-    return bool(abs(sum(map(mean_of, samples))) > stdtrit(min_size - 1, 1 - level / 2) * error)
+    total = SumOfMeans.of(samples)
+    return total.p < level if total.error else bool(total.value)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from quorumlab.sim_core.analysis.comparison.differences import SignificanceTest
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent
@@ -116,6 +117,14 @@ def _scenario(label: str, values: Mapping[str, str]) -> str:
     return label if is_shown else f"{label} ({equations(values)})"
 
 
+def _has_t_or_f_tests(report: Report) -> bool:
+    effects = report.sweep.effects if report.sweep is not None and report.is_sweep else ()
+    t_tests = (SignificanceTest.PAIRED_T, SignificanceTest.WELCH)
+    return any(effect.p is not None for effect in effects) or any(
+        comparison.found.test in t_tests for comparison in report.comparisons
+    )
+
+
 def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]:
     """Say how the points were compared."""
     report = report.of_outcomes
@@ -151,6 +160,11 @@ def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]
                 "Scenarios that could be the best were found by subset selection (Nelson et al. 2001).",
                 "Nelson et al. 2001",
             )
+    if _has_t_or_f_tests(report):
+        yield Cited(
+            "In t and F tests, a difference counted only if it also held after a correction for skewness (Hall 1992).",
+            "Hall 1992",
+        )
     if partial := dict.fromkeys(c.metric for c in report.comparisons if c.n_undefined):
         whose = "its" if len(partial) == 1 else "their"
         yield f"Runs without a finite value of {joined(partial)} were left out of {whose} comparisons."

@@ -6,9 +6,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS
-from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
-from quorumlab.sim_core.analysis.comparison.findings import ALPHA
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
@@ -73,11 +70,7 @@ class UntilMethod(Method):
             found,
             methods=methods,
             of_points={label: {"until": asdict(stop)} for label, stop in stops.items()},
-            remarks=list(
-                self._remarks(
-                    stops, is_compared=bool(found.comparison and not found.comparison.is_sweep)
-                )
-            ),
+            remarks=list(self._remarks(stops)),
         )
 
     def _rule_in_words(self) -> Sentence:
@@ -91,7 +84,7 @@ class UntilMethod(Method):
         text = f"Replicates were added until {rule}, up to {until.maximum:,}."
         return Cited(text, source) if until.best else text
 
-    def _remarks(self, stops: Mapping[str, Stop], *, is_compared: bool) -> Iterator[str]:
+    def _remarks(self, stops: Mapping[str, Stop]) -> Iterator[str]:
         if self._until.best is not None:
             counts = [stop.replicates for stop in stops.values()]
             span = " to ".join(map(str, sorted({min(counts), max(counts)})))
@@ -102,9 +95,6 @@ class UntilMethod(Method):
         yield f"{found}; not {', '.join(open_[:5])}" if open_ else found
         if any(0 in stops[label].half_widths.values() for label in open_):
             yield "a metric that is the same in all replicates counts as precise once there are 72 replicates"
-        few = [s.replicates for s in stops.values() if s.reached and s.replicates <= FEW_RUNS]
-        if few and not is_compared:  # otherwise the answer says so
-            yield f"caution: {unseen_outcome(min(few), ALPHA)}"
 
 
 def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None:

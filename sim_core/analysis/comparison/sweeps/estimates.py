@@ -18,6 +18,10 @@ No test assumes equal variances or correlations. For independent runs, the degre
 those of Brunner, Dette and Munk (1997). For shared seeds, they lie between those of Huynh and Feldt
 (1976), which give twice the stated error rate with five replicates, and the cautious ones of
 Greenhouse and Geisser (1959).
+
+The cubes of the same rows give the skewness of any such sum. Every test first reduces each value to
+the size that Hall's correction supports (`../skewness.py`), so two points get the p-value of their
+verdict.
 """
 
 from __future__ import annotations
@@ -32,6 +36,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.pairing import Key
+from quorumlab.sim_core.analysis.comparison.skewness import cautious_reach, cautious_t
 from quorumlab.sim_core.analysis.events import ROUNDING, Values
 
 CAUTIOUS = 0.25
@@ -47,6 +52,8 @@ class Estimates:
     """`[sources, values]`, dense or sparse. `noise.T @ noise` is the covariance of the values."""
     freedom: float | Values
     """The degrees of freedom: one number if the sources are shared seeds, or else one per point."""
+    source_skewness: float | Values = 0.0
+    """The factor that turns the cube of a source's noise into a third moment. Shaped as `freedom`."""
 
     def combined(self, weights: Any) -> Estimates:
         """Return weighted sums of the values, with one column of `weights` for each sum."""
@@ -58,9 +65,10 @@ class Estimates:
         """Return a subset of the values. Sources that only the other values have are dropped."""
         noise = self.noise[:, np.flatnonzero(is_kept)]
         if isinstance(self.freedom, float):
-            return Estimates(self.values[is_kept], noise, self.freedom)
+            return replace(self, values=self.values[is_kept], noise=noise)
         sources = np.unique([0, *noise.nonzero()[0].tolist()])
-        return Estimates(self.values[is_kept], noise[sources], self.freedom[sources])
+        skewness = np.broadcast_to(self.source_skewness, self.freedom.shape)[sources]
+        return Estimates(self.values[is_kept], noise[sources], self.freedom[sources], skewness)
 
     def compact(self) -> Estimates:
         """Return dense estimates with one source for each value, if no two values share a source.
@@ -71,12 +79,26 @@ class Estimates:
         is_small = len(self.noise) <= len(self.values)
         if isinstance(self.freedom, float) or is_small or (self.noise != 0).sum(axis=1).max() > 1:
             return self
-        return Estimates(self.values, np.diag(np.sqrt(self.variances)), self.own_freedom())
+        noise = np.diag(np.sqrt(self.variances))
+        return Estimates(self.values, noise, self.own_freedom(), self.skewness)
 
     @property
     def variances(self) -> Values:
         """The squared standard error of each value."""
         return np.asarray((self.noise**2).sum(axis=0), dtype=np.float64)
+
+    @property
+    def skewness(self) -> Values:
+        """The skewness of each value as an estimate."""
+        factors = np.broadcast_to(self.source_skewness, self.noise.shape[:1])
+        third_moments = factors @ (self.noise**2 * self.noise)
+        return np.asarray(third_moments / np.maximum(self.variances, ROUNDING**2) ** 1.5)
+
+    @property
+    def supported(self) -> Values:
+        """The size of each value, as far as both the t test and its correction support it."""
+        errors = np.sqrt(np.maximum(self.variances, ROUNDING**2))
+        return np.asarray(errors * cautious_t(self.values / errors, self.skewness))
 
     @property
     def is_exact(self) -> bool:
@@ -114,7 +136,7 @@ class Estimates:
         """Return the p-value of an F test that all values are 0."""
         from scipy.special import fdtrc
 
-        ratio = self.values @ self.values / self.variances.sum()
+        ratio = (self.supported**2).sum() / self.variances.sum()
         return float(fdtrc(*self.joint_freedom(), ratio))
 
     def p_of_each(self, least_variance: float | Values = ROUNDING**2) -> Values:
@@ -122,31 +144,27 @@ class Estimates:
         from scipy.special import stdtr
 
         errors = np.sqrt(np.maximum(self.variances, least_variance))
-        return np.asarray(2 * stdtr(self.own_freedom(), -np.abs(self.values) / errors))
+        return np.asarray(2 * stdtr(self.own_freedom(), -self.supported / errors))
 
     def margins(self, alpha: float) -> Values:
-        """Return half the width of each value's confidence interval."""
+        """Return the longer side of each value's confidence interval."""
         from scipy.special import stdtrit
 
-        return np.asarray(stdtrit(self.own_freedom(), 1 - alpha / 2) * np.sqrt(self.variances))
+        quantiles = stdtrit(self.own_freedom(), 1 - alpha / 2)
+        return cautious_reach(quantiles, np.abs(self.skewness)) * np.sqrt(self.variances)
 
 
-def means_of(
-    column: Column, labels: Sequence[str], scale: float, *, of_logarithms: bool = False
-) -> Estimates:
+def means_of(column: Column, labels: Sequence[str], scale: float) -> Estimates:
     """Return the means of points that have finite values.
 
     Args:
         column: The values of the metric.
         labels: The labels of the points.
         scale: The number that all values are divided by.
-        of_logarithms: Whether to average the logarithms of the scaled values.
     """
     from scipy.sparse import csr_array
 
     samples = [column.finite[label] / scale for label in labels]
-    if of_logarithms:
-        samples = [np.log(values) for values in samples]
     means = np.array([sample.mean() for sample in samples])
     sizes = np.array([len(sample) for sample in samples])
     deviations = [
@@ -162,12 +180,20 @@ def means_of(
     _, first, points = np.unique(labels, return_index=True, return_inverse=True)
     cells = np.arange(len(labels))
     if len(seeds) == sizes[first].sum():  # no two points share a seed
-        noise = csr_array(
-            ([np.linalg.norm(point_deviations) for point_deviations in deviations], (points, cells))
-        )
-        return Estimates(means, noise, np.maximum(sizes[first] - 1.0, 1.0))
+        errors = np.array([np.linalg.norm(point_deviations) for point_deviations in deviations])
+        cubes = np.array([(point_deviations**3).sum() for point_deviations in deviations])
+        skewness = _cube_factor(sizes) * cubes / np.maximum(errors, ROUNDING) ** 3
+        noise = csr_array((errors, (points, cells)))
+        return Estimates(means, noise, np.maximum(sizes[first] - 1.0, 1.0), skewness[first])
     noise = csr_array((np.concatenate(deviations), (rows, np.repeat(cells, sizes))))
-    return Estimates(means, noise, max(float(len(sizes) / (1 / sizes).sum()) - 1, 1.0))
+    size = float(len(sizes) / (1 / sizes).sum())
+    return Estimates(means, noise, max(size - 1, 1.0), _cube_factor(size))
+
+
+def _cube_factor(n: float | Values) -> float | Values:
+    """Return the third moment of a mean of `n` runs, divided by the sum of their noise's cubes."""
+    factor: float | Values = (1 - 1 / n) ** 1.5
+    return factor
 
 
 def with_errors(values: Values, errors: Values, freedom: float) -> Estimates:

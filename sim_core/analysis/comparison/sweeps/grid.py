@@ -34,7 +34,6 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.claims import Cautions
 from quorumlab.sim_core.analysis.comparison.column import RUNS_FOR_A_FACT, Column
-from quorumlab.sim_core.analysis.comparison.effects import tail_caution
 from quorumlab.sim_core.analysis.comparison.sweeps.contrasts import Term
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import (
     FEW_SEEDS,
@@ -52,7 +51,6 @@ from quorumlab.sim_core.analysis.comparison.sweeps.lines import (
     varying_axes,
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
-    MAX_COMPARED,
     MONOTONE_SHAPES,
     Shape,
     jump_of,
@@ -62,21 +60,14 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.surface import (
     Surface,
-    are_apart,
     spans_powers_of_ten,
 )
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
 
-FOR_NEIGHBOURS = 0.1
-"""The part of an effect's error rate that goes to tests of neighbouring values."""
 STANDS_OUT = 0.002
 """Without replicates, an effect is described if its p-value against the roughness is below this."""
 MOST = 0.3
 """Without replicates, a factor among several is also described from this share of the variance."""
-DOUBLED = 2.0
-"""Logarithms are tested too if all runs of some point are this many times those of another."""
-FOR_LOGARITHMS = 0.2
-"""The part of a factor's error rate that goes to the test of logarithms."""
 FEWEST_DIFFERENCES = 3
 SHORT = 12
 SPARSE = 10
@@ -226,7 +217,6 @@ class _Tests:
         self._has_all = has_all
         self._is_exact = column.is_exact or column.are_copies
         self._is_single = self._sizes.min() == 1 and not self._is_exact
-        self._are_doubled = self._sizes.min() > FEW_SEEDS and are_apart(self._samples, DOUBLED)
         values = self._means.values
         is_by_ratios = spans_powers_of_ten(values, self._samples)
         if self._is_single:
@@ -260,8 +250,6 @@ class _Tests:
         p = self._p(term, sums)
         if p is not None and self.surface.is_by_ratios:
             p = self._p_with_ratios(term, p)
-        elif p is not None and self._are_doubled and len(term.axes) == 1:
-            p = self._p_with_logarithms(term, p)
         is_plain = self._is_plain(term, share)
         is_shown = p is None or p < self._alpha or is_plain
         if self._is_single:
@@ -313,14 +301,9 @@ class _Tests:
             errors = np.maximum(np.sqrt(rounding), 10 * ROUNDING)
             rounded = with_errors(self._means.values, errors, self._sizes.min() - 1.0)
             return rounded.combined(term.contrasts).p_of_all()
-        n_levels = len(term.levels[0])
-        if len(term.axes) > 1 or not 2 < n_levels <= MAX_COMPARED:
-            return sums.p_of_all()
-        # If the noise grows with the mean, the evidence lies at the less noisy end of the curve.
-        steps = term.profile @ np.diff(np.eye(n_levels), axis=1)
-        p_of_steps = self._means.combined(steps).p_of_each(rounding @ steps**2 + ROUNDING**2)
-        p_of_best_step = float(p_of_steps.min()) * len(p_of_steps)
-        return min(1.0, sums.p_of_all() / (1 - FOR_NEIGHBOURS), p_of_best_step / FOR_NEIGHBOURS)
+        # Neighbouring values get no tests of their own. Their runs differ in an event so rarely
+        # that the replicates often miss it, and those tests would then be far too certain.
+        return sums.p_of_all()
 
     def _p_with_ratios(self, term: Term, p_of_differences: float) -> float:
         """Also test the logarithms of the means, in which the largest means do not dominate."""
@@ -328,18 +311,6 @@ class _Tests:
         if sums.is_exact:  # on every seed, the means have the same ratios
             return p_of_differences
         return min(1.0, 2 * p_of_differences, 2 * sums.p_of_all())
-
-    def _p_with_logarithms(self, term: Term, p_of_differences: float) -> float:
-        """Also test the logarithms of the runs, which even out noise that grows with the mean.
-
-        The logarithms of the means are not suitable here. One large run makes them differ, and 30
-        skewed points without an effect then get a finding in a third of all sweeps.
-        """
-        logarithms = means_of(self._column, self._labels, self._scale, of_logarithms=True)
-        sums = logarithms.combined(term.contrasts)
-        if sums.is_exact:
-            return p_of_differences
-        return min(1.0, p_of_differences / (1 - FOR_LOGARITHMS), sums.p_of_all() / FOR_LOGARITHMS)
 
     def _is_small(self, term: Term, sums: Estimates, isolated: Values) -> bool:
         """Return whether an effect is too small to matter, on average and in each group."""
@@ -370,11 +341,11 @@ class _Tests:
             shape=shape,
             means=tuple(map(Mean, levels, (profile.values * self._scale).tolist())),
             jump=jump and (levels[jump[0]], levels[jump[1]]),
-            cautions=self._cautions(effect, term, lines),
+            cautions=self._cautions(lines),
         )
 
-    def _cautions(self, effect: FactorEffect, term: Term, lines: Codes) -> Cautions:
-        """Return the cautions about the effect, and about the two points that show it best."""
+    def _cautions(self, lines: Codes) -> Cautions:
+        """Return the cautions about the two points that show an effect best."""
         column = self._column
         means = self._means.values
         line = lines[np.ptp(means[lines], axis=1).argmax()] if len(lines) else np.arange(len(means))
@@ -382,20 +353,7 @@ class _Tests:
         highest = int(means[line].argmax())
         pair = [self._labels[line[place]] for place in sorted((lowest, highest))]
         cautions = [*column.cautions_for(*pair), column.why_withheld(column.evidence(*pair))]
-        if effect.p is not None and not column.is_binary and self._tails_cross(lines):
-            is_paired = len({tuple(column.points[label]) for label in self._labels}) == 1
-            is_paired = is_paired and not np.ptp(self._sizes)
-            evidence = term.fitted(means), self._samples, effect.p, self._alpha
-            cautions.append(tail_caution(*evidence, effect.factors[0], is_paired=is_paired))
         return tuple(filter(None, cautions))
-
-    def _tails_cross(self, lines: Codes) -> bool:
-        """Return whether a run at the lowest or highest level lies beyond all runs at the other."""
-        if not len(lines):
-            return True
-        levels = (np.concatenate([self._samples[cell] for cell in cells]) for cells in lines.T)
-        low, *_, high = sorted(levels, key=np.mean)
-        return bool(low.max() > high.max() or high.min() < low.min())
 
 
 def _roughness(means: Values, codes: Codes) -> float:

@@ -133,7 +133,7 @@ def _are_shown(moves: Estimates, alpha: float) -> np.typing.NDArray[np.bool_]:
     p = moves.p_of_each()
     if not moves.is_exact:
         errors = np.sqrt(np.maximum(moves.variances, moves.variances.mean()))
-        p = np.minimum(p, 2 * stdtr(moves.joint_freedom()[1], -abs(moves.values) / errors))
+        p = np.minimum(p, 2 * stdtr(moves.joint_freedom()[1], -moves.supported / errors))
     return p < alpha / len(p)
 
 

@@ -11,6 +11,7 @@ from quorumlab.sim_core.analysis.courses import course_of
 from quorumlab.sim_core.analysis.regression import compare_versions, same_points
 from quorumlab.sim_core.findings.of_changes import findings_of_changes
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric
+from tests.support.statistics.hall import both_tests
 from tests.support.statistics.run_records import record, records
 
 SEEDS = np.arange(5.0)
@@ -75,7 +76,7 @@ def test_runs_that_fail_now_are_told():
     assert told(after, before)[1].texts == ["5 runs no longer fail, at size-1"]
 
 
-@pytest.mark.parametrize(("shift", "least", "most"), [(0, 0, 3), (1, 18, 20)])
+@pytest.mark.parametrize(("shift", "least", "most"), [(0, 0, 3), (1, 15, 20)])
 def test_a_small_change_of_all_points_is_found_and_noise_is_not(shift, least, most):
     rng, n_found = np.random.default_rng(1), 0
     for _ in range(20):
@@ -83,7 +84,9 @@ def test_a_small_change_of_all_points_is_found_and_noise_is_not(shift, least, mo
         found, answer = told(sweep(wait=old), sweep(wait=new))
         n_found += any(statement.verdict for statement in answer.statements)
         for each in found.overall:
-            assert each.found.p == pytest.approx(stats.ttest_rel(old.mean(0), new.mean(0)).pvalue)
+            assert each.found.p == pytest.approx(
+                both_tests(old.mean(0), new.mean(0), is_paired=True)
+            )
     assert least <= n_found <= most
 
 

@@ -1,4 +1,4 @@
-"""Result files as people and other tools save them. The values are invented; figures are SciPy's."""
+"""Result files as people and other tools save them. The values are invented; figures are those of `both_tests`."""
 
 import gzip
 import json
@@ -8,15 +8,17 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from scipy import stats
 
 from tests.support.commands.inline import call
+from tests.support.statistics.hall import both_tests
 
 FILES = Path(__file__).with_name("files")
 TEXT = (FILES / "clean.csv").read_text()
 FRAME = pd.read_csv(FILES / "clean.csv")
-CLEAN = {"n": 6, "difference": 0.020667, "ci_low": 0.01737, "ci_high": 0.023963, "p": 1.676e-05}
-LAST_STEPS = {"n": 4, "difference": 5.0632, "ci_low": -4.9855, "ci_high": 15.112, "p": 0.2637}
+CLEAN = {"n": 6, "difference": 0.020667, "ci_low": 0.01737, "ci_high": 0.024459, "p": 1.676e-05}
+OF_FOLDS = {"n": 6, "difference": 0.020667, "ci_low": 0.020667 - 0.003297 * (1 + 6 / 5) ** 0.5}
+"""The margin of `CLEAN`, widened as by Nadeau and Bengio."""
+LAST_STEPS = {"n": 4, "difference": 5.0632, "ci_low": -5.1915, "ci_high": 15.112, "p": 0.26896}
 OPEN = {"verdict": "too few replicates"}
 KEYS = "--point method --seed seed --metric accuracy:higher"
 
@@ -58,8 +60,8 @@ def expect(row, figures):
         ("results.xlsx", CLEAN, "sheet"),
         ("wide.csv", CLEAN, "a column per method: sgd, adam; paired by dataset"),
         ("wide.csv --columns sgd,adam --metric accuracy:higher", CLEAN, "adam is better"),
-        ("cv_results.csv", CLEAN, r"is better.*folds overlap.*p = \.0001"),
-        ("cv_results.csv --point param_C --metric mean_test_score", CLEAN, "folds overlap"),
+        ("cv_results.csv", OF_FOLDS, "is better"),
+        ("cv_results.csv --point param_C --metric mean_test_score", OF_FOLDS, "6 pairs"),
         ("blocks.csv --point method --seed dataset,seed", CLEAN, "6 pairs"),
         ("blocks.csv", CLEAN, "--seed '?seed,dataset"),
         (f"mlflow_runs.csv {KEYS}", CLEAN, "left out: 1 FAILED run"),
@@ -83,7 +85,7 @@ def expect(row, figures):
         ),
         (
             "survivors.csv --metric minutes:lower",
-            {"n": 4, "difference": -6.1233, "p": 0.0001405, "verdict": "too many missing runs"},
+            {"n": 4, "difference": -6.1233, "p": 0.0017635, "verdict": "too many missing runs"},
             "6 of 10 runs of risky have no (finite )?value, and 0 of 10 of safe",
         ),
         ("no_event.csv", OPEN | {"ci_high": 0.522}, "a chance above 52 %"),
@@ -162,7 +164,7 @@ def test_expression_reduces_the_steps_of_each_run_whatever_the_order_and_the_age
     agents = pd.concat([steps.assign(AgentID=k, wealth=steps["Infected"] + k) for k in (-1, 1)])
     options = "--baseline 0.1 --metric max(Infected) --metric wealth"
     (peak, wealth), out = compared(saved(agents.sample(frac=1, random_state=1)), options)
-    expect(peak, {"n": 4, "p": stats.ttest_ind(peaks[0.2], peaks[0.1], equal_var=False).pvalue})
+    expect(peak, {"n": 4, "p": both_tests(peaks[0.2], peaks[0.1], is_paired=False)})
     expect(wealth, LAST_STEPS)
     assert "wealth is the mean over AgentID" in out
 

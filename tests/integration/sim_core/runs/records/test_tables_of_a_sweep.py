@@ -9,7 +9,6 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
-from scipy import stats
 
 import quorumlab
 from quorumlab.sim_core.errors import UserError
@@ -17,6 +16,7 @@ from tests.support.commands.inline import call, own_environment
 from tests.support.commands.projects import attempt, ran, shared_project
 from tests.support.own_models.recording import TOWN, assert_as_collected, by_hand
 from tests.support.own_models.without_ledger import SEEDS
+from tests.support.statistics.hall import both_tests
 
 MODEL = ("--model", "m.py:Town", "check_seed=false")
 RENTS, N, STEPS = (1, 2.5), 8, 5
@@ -99,7 +99,7 @@ def test_groups_are_compared_with_the_run_as_the_unit(results, expected):
     last = [pd.DataFrame(each["agents"][0]).query("Step == 5") for each in expected]
     means = pd.DataFrame([each.groupby("side")["cash"].mean() for each in last])
     gains = means[N:].to_numpy() - means[:N].to_numpy()
-    low, high = sorted(stats.ttest_1samp(gains, 0).pvalue)
+    low, high = sorted(both_tests(gain, 0 * gain, is_paired=True) for gain in gains.T)
     found = results.compare(metrics=["cash.mean:higher"], group="side")
     assert list(found["metric"]) == ["cash.mean[side=east]", "cash.mean[side=west]"]
     assert list(found["difference"]) == pytest.approx(gains.mean(axis=0))

@@ -6,19 +6,18 @@ import json
 import re
 import shlex
 import shutil
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pandas as pd
 import pytest
-from scipy import stats
 from statsmodels.stats.multitest import multipletests
 
 from quorumlab.tasks.mlflow.client import load_mlflow
 from quorumlab.tasks.mlflow.database import TEMPLATE
 from tests.support.commands.inline import call
+from tests.support.statistics.hall import both_tests
 
 N = 9
 
@@ -53,9 +52,8 @@ def test_figures_are_those_of_scipy_and_statsmodels(table: pd.DataFrame, is_pair
     found = compared("results.csv", *argv)
     assert found == compared("results.parquet", *argv)
     wide = table.pivot_table(index="seed", columns=["detector", "window"])
-    test = stats.ttest_rel if is_paired else partial(stats.ttest_ind, equal_var=False)
     p = {
-        (f"{d},{w}", m): test(wide[m, d, w], wide[m, "zscore", 5]).pvalue
+        (f"{d},{w}", m): both_tests(wide[m, d, w], wide[m, "zscore", 5], is_paired=is_paired)
         for d, w in (("zscore", 9), ("forest", 5))
         for m in ("f1", "seconds")
     }
@@ -189,10 +187,10 @@ def test_advice_for_a_sorted_column_per_strategy_pairs_the_cells_of_a_row(tmp_pa
     new = old - 30 + rng.normal(0, 8, 60)
     pd.DataFrame({"old": old, "new": new}).to_csv("costs.csv", index=False)
     refusal = call("compare", "costs.csv", "--columns", "old,new", columns=400).err
-    tests = stats.ttest_rel(new, old), stats.ttest_ind(new, old, equal_var=False)
-    for advised, expected in zip(
-        re.findall(r"quorumlab (compare .*)", refusal), tests, strict=True
+    for advised, is_paired in zip(
+        re.findall(r"quorumlab (compare .*)", refusal), (True, False), strict=True
     ):
         assert call(*shlex.split(advised), "--json", "out.json").code == 0
         (found,) = json.loads(Path("out.json").read_text())["comparisons"]
-        assert (found["ci_low"], found["ci_high"]) == pytest.approx(expected.confidence_interval())
+        for end in (found["ci_low"], found["ci_high"]):
+            assert both_tests(new, old, is_paired=is_paired, difference=end) == pytest.approx(0.05)

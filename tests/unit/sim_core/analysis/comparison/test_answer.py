@@ -155,7 +155,6 @@ def test_constant_is_a_fact_if_the_runs_differ_in_other_metrics(n):
     row = report.rows()[2]
     assert (row["verdict"], row["p"], row["caution"]) == ("worse", None, None)
     assert "11,445 more in every run" in row["sentence"]
-    assert ("can miss" in " ".join(answer_of(report).notes)) == (n <= 20)
 
 
 @pytest.mark.parametrize(
@@ -207,12 +206,14 @@ def test_named_metric_keeps_its_meaning_and_a_note_names_its_peak(metrics, is_su
 
 
 def test_caution_is_given_once():
-    outbreak = np.repeat([0.0, 700.0], [3, 7]) * np.linspace(1, 1.05, 10)
-    runs = [run for k, x in enumerate("abc") for run in records(x, x=outbreak * (1 - k / 10))]
-    report = compare(runs, "abc", Question())
-    texts = answer_of(report).texts
-    assert all("two groups" in row["caution"] for row in report.rows())
-    assert [("two groups" in text, "same caution" in text) for text in texts] == [
-        (True, False),
-        (False, True),
+    values = np.random.default_rng(0).normal([[10], [20], [30]], 1, (3, 10))
+    runs = [run for label, x in zip("abc", values, strict=True) for run in records(label, x=x)]
+    runs = [
+        replace(run, metrics={"wall_seconds": run.metrics["x"]}, further_steps=1) for run in runs
     ]
+    report = compare(runs, "abc", Question(metrics=("wall_seconds",)))
+    first, *later = answer_of(report).texts
+    assert all("longer experiment" in row["caution"] for row in report.rows())
+    assert "longer experiment" in first
+    assert len(later) == 2
+    assert all("caution" in text and "longer experiment" not in text for text in later)

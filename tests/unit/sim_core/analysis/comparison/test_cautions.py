@@ -12,7 +12,7 @@ from quorumlab.sim_core.analysis.comparison.explanations import explanations
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.results import in_words, interval
-from tests.support.statistics.error_rates import EQUAL, coverage, idle_factors, rare_losses, rates
+from tests.support.statistics.error_rates import coverage
 from tests.support.statistics.run_records import records
 
 SLOW, FAST = np.random.default_rng(1).normal([[30], [24]], 1, (2, 20))
@@ -96,46 +96,5 @@ def test_size_of_the_values_does_not_change_the_test(size):
     assert len(found.sentence) < 100
 
 
-def test_skewed_values_get_a_caution_and_normal_ones_hardly_ever():
-    skewed = rates("lognormal, σ 1.5 and 0.25", 10, trials=200)
-    assert skewed["unwarned"] <= 0.07 < skewed["false"]
-    assert rates("normal, one sd more", 10, trials=200)["caution"] <= 0.05
-
-
-@pytest.mark.parametrize(
-    ("case", "share", "most"),
-    [
-        ("lognormal, σ 1, ten times as much", "caution", 0.1),
-        ("waits, halved in every pair", "caution", 0.1),
-        ("lognormal around 50, and always 0", "caution", 0.1),
-        ("Pareto 2.5 and normal, sd 0.1", "unwarned", 0.07),
-        ("lognormal, σ 1.5 and 0.25", "unwarned", 0.07),
-        ("normal, one sd more", "caution", 0.03),
-    ],
-)
-def test_cautions_at_thirty_replicates_follow_the_risk(case, share, most):
-    assert rates(case, 30, trials=150)[share] <= most
-
-
-def test_best_point_is_rarely_dropped_without_a_caution():
-    found = rare_losses(trials=100)
-    assert found["unwarned"] <= 0.15 < found["false"]
-
-
-def test_factor_that_only_changes_a_tail_rarely_matters_without_a_caution():
-    found = idle_factors((1.5, 10), trials=100)
-    assert found["unwarned"] <= 0.07 < found["false"]
-
-
 def test_stopping_rule_covers_a_rare_event():
     assert coverage("event in 10 %, `half_width: 0.05`", 5, trials=200) >= 0.9
-
-
-@pytest.mark.parametrize("case", [case for case in EQUAL if case.endswith("otherwise 0")])
-def test_point_that_is_always_zero_gets_a_caution_if_its_rival_often_is(case):
-    found = rates(case, 30, 100)
-    assert found["unwarned"] <= 0.07 < found["false"]
-
-
-def test_clear_case_against_always_zero_gets_none():
-    assert rates("lognormal around 50, and always 0", 30, 50)["caution"] == 0

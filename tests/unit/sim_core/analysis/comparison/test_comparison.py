@@ -23,6 +23,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, verdict_of
 from quorumlab.sim_core.analysis.results import Interval, in_words
 from quorumlab.sim_core.metrics.meanings import Direction
+from tests.support.statistics.hall import both_tests
 
 paired_difference = partial(difference_of, is_paired=True)
 unpaired_difference = partial(difference_of, is_paired=False)
@@ -78,7 +79,7 @@ def test_false_alarms_among_equal_points_are_as_rare_as_alpha() -> None:
 def test_paired_interval_has_its_nominal_coverage(n: int) -> None:
     values = shared(seed=2, points=2, metrics=1, n=n)[:, :, 0]
     found = [paired_difference(point + 0.3, baseline) for baseline, point in values]
-    assert within(covers(found, 0.3), EXPERIMENTS, 0.95)
+    assert 0.94 <= covers(found, 0.3) / EXPERIMENTS <= 0.98, "the correction only widens"
 
 
 def test_welch_interval_has_its_nominal_coverage_with_unequal_samples() -> None:
@@ -112,11 +113,11 @@ def test_planned_replicates_show_the_effect_as_often_as_planned(is_paired: bool)
 def test_paired_difference_equals_that_of_scipy() -> None:
     a, b = np.random.default_rng(5).normal([[0.5], [0.0]], size=(2, 12))
     found = paired_difference(a, b, alpha=0.01)
-    theirs = stats.ttest_rel(a, b)
-    interval = theirs.confidence_interval(0.99)
     assert found.test == SignificanceTest.PAIRED_T
-    assert (found.p, found.difference) == pytest.approx((theirs.pvalue, (a - b).mean()))
-    assert (found.ci_low, found.ci_high) == pytest.approx((interval.low, interval.high))
+    expected = both_tests(a, b, is_paired=True)
+    assert (found.p, found.difference) == pytest.approx((expected, (a - b).mean()))
+    assert found.ci_high == pytest.approx(stats.ttest_rel(a, b).confidence_interval(0.99).high)
+    assert both_tests(a, b, is_paired=True, difference=found.ci_low) == pytest.approx(0.01)
     d_z = (a - b).mean() / (a - b).std(ddof=1)
     assert found.effect_size == pytest.approx(d_z * (1 - 3 / (4 * 11 - 1)), rel=1e-3)
 
@@ -126,9 +127,10 @@ def test_welch_equals_that_of_statsmodels() -> None:
     a, b = random.normal(0.4, 2.0, 9), random.normal(0.0, 1.0, 15)
     found = unpaired_difference(a, b)
     theirs = CompareMeans(DescrStatsW(a), DescrStatsW(b))
-    _, p, _ = theirs.ttest_ind(usevar="unequal")
-    assert found.p == pytest.approx(p)
-    assert (found.ci_low, found.ci_high) == pytest.approx(theirs.tconfint_diff(usevar="unequal"))
+    assert found.p == pytest.approx(both_tests(a, b, is_paired=False))
+    assert 2 * found.t_margin == pytest.approx(np.ptp(theirs.tconfint_diff(usevar="unequal")))
+    for end in (found.ci_low, found.ci_high):
+        assert both_tests(a, b, is_paired=False, difference=end) == pytest.approx(0.05)
 
 
 def test_holm_equals_that_of_statsmodels() -> None:

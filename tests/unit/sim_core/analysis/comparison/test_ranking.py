@@ -10,6 +10,7 @@ from scipy import stats
 
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from tests.support.statistics.hall import both_tests
 from tests.support.statistics.run_records import record, records
 
 
@@ -26,14 +27,13 @@ def ranking_of(points, *, is_paired=True, metric="x:lower"):
 def test_point_stays_unless_another_beats_it_at_the_divided_level(is_paired):
     rng = np.random.default_rng(0)
     points = {f"p{k}": rng.normal(k / 4, 1, 10) for k in rng.permutation(12)}
-    test, options = (stats.ttest_rel, {}) if is_paired else (stats.ttest_ind, {"equal_var": False})
     kept = [
         x
         for x in sorted(points, key=lambda x: points[x].mean())
         if all(
-            test(points[y], points[x], alternative="less", **options).pvalue >= 0.05 / 12
+            both_tests(points[y], points[x], is_paired=is_paired) / 2 >= 0.05 / 12
             for y in points
-            if y != x
+            if points[y].mean() < points[x].mean()
         )
     ]
     assert 1 < len(kept) < 12
@@ -86,6 +86,12 @@ def test_many_metrics_are_summed_up_after_the_first_three():
     assert "shares the lowest mean" in report.rankings[1].sentence
 
 
+def without_skewness(values):
+    """Return the values with the second half of each point's runs mirroring the first."""
+    half = values[..., : values.shape[-1] // 2]
+    return np.concatenate([half, 2 * values.mean(axis=-1, keepdims=True) - half], axis=-1)
+
+
 def effects_of(values, *, is_paired):
     runs = [
         record(
@@ -105,6 +111,7 @@ def test_effects_with_shared_seeds_are_those_of_a_repeated_measures_anova():
     from statsmodels.stats.anova import AnovaRM
 
     values = np.random.default_rng(1).normal([[[0], [0], [0]], [[1], [2], [4]]], 1, (2, 3, 8))
+    values = without_skewness(values)
     frame = pd.DataFrame(product(range(2), range(3), range(8)), columns=["a", "b", "r"])
     table = AnovaRM(frame.assign(x=values.ravel()), "x", "r", ["a", "b"]).fit().anova_table
     a, _, both = effects_of(values, is_paired=True)
@@ -122,7 +129,7 @@ def test_effects_of_independent_runs_with_equal_variances_are_those_of_an_anova(
     from statsmodels.stats.anova import anova_lm
 
     rng = np.random.default_rng(2)
-    values = rng.normal(0, 0.5, (2, 3, 1)) + rng.normal(size=8)
+    values = without_skewness(rng.normal(0, 0.5, (2, 3, 1)) + rng.normal(size=8))
     frame = pd.DataFrame(product(range(2), range(3), range(8)), columns=["a", "b", "r"])
     table = anova_lm(ols("x ~ C(a) * C(b)", frame.assign(x=values.ravel())).fit())
     found = [effect.p for effect in effects_of(values, is_paired=False)]

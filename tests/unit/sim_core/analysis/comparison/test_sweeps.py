@@ -305,13 +305,13 @@ def test_steepest_curve_is_named(slopes, level):
 
 
 def test_noise_that_grows_with_the_mean_hides_no_effect_among_many_outcomes():
-    delays = {1: [10, 10, 10, 8, 15], 2: [58, 43, 32, 36, 33], 3: [53, 109, 178, 87, 122]}
     rng = np.random.default_rng(1)
+    delays = {a: rng.exponential(5**a, 30) for a in (1, 2, 3)}
 
     def model(replicate, a):
         return {"delay": delays[a][replicate]} | {f"other_{k}": rng.random() for k in range(12)}
 
-    answer = answer_of(report_of(runs_of(model, grid(a=delays))))
+    answer = answer_of(report_of(runs_of(model, grid(a=delays), 30)))
     assert answer.texts[0].startswith("delay rises with a")
 
 

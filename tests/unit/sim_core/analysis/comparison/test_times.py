@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from scipy import stats
 
 from quorumlab import load
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
@@ -13,6 +12,7 @@ from quorumlab.sim_core.analysis.intervals import point_intervals
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import RESOURCES
 from tests.support.commands.inline import run_inline
+from tests.support.statistics.hall import both_tests
 from tests.support.statistics.run_records import record
 
 PRICED = Meanings(has_cost=True, cost_parts=("y", "cpu_seconds"))
@@ -55,8 +55,8 @@ def test_one_batch_decides_nothing(metric):
 def test_each_measurement_counts_once(size):
     a, b = [9.0, 9.5, 8.0], [2.0, 2.2, 2.9]
     (found,) = compared(timed("a", a, size) + timed("b", b, size)).comparisons
-    expected = stats.ttest_rel(a, b) if size == 1 else stats.ttest_ind(a, b, equal_var=False)
-    assert (found.verdict, found.found.p) == ("better", pytest.approx(expected.pvalue))
+    expected = both_tests(a, b, is_paired=size == 1)
+    assert (found.verdict, found.found.p) == ("better", pytest.approx(expected))
 
 
 def test_mean_is_that_of_the_runs():
