@@ -27,10 +27,9 @@ class RunData:
     def to_frame(self) -> pd.DataFrame:
         """Return a data frame with a row of parameters and results for each finished run.
 
-        The rows are the same as those of Mesa's `batch_run`. If the model collects data on its
-        agents, each run has a row for each agent. The setting `collect.every` adds rows for earlier
-        steps. Columns are named after the parameters and results. If a result has the same name as
-        a swept parameter, the parameter's column is named `parameters.NAME`.
+        The columns begin like those of Mesa's `batch_run`, without those of agents, which `agents`
+        has. They are named after the parameters and results. If a result has the same name as a
+        swept parameter, the parameter's column is named `parameters.NAME`.
 
         The last columns are `part`, if the study has parts, and the results that the model has not
         collected itself, such as named outcomes and the results of reporters.

@@ -11,6 +11,7 @@ from quorumlab.sim_core.analysis.categories import categories_of
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import RunTables, table_names
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.run_row import State
 
 Row = dict[str, Any]
@@ -25,11 +26,6 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
     Raises:
         UserError: a model has collected several times in a step, and only some collections are kept.
     """
-    return (row for _, row in rows_of_runs(workspace, records))
-
-
-def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[RunRecord, Row]]:
-    """Yield each of the `batch_rows` with its run."""
     finished = [run for run in records if run.state == State.FINISHED]
     model, agents = (_Collections(workspace, finished, name) for name in ("model", "agents"))
     for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
@@ -51,14 +47,31 @@ def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tupl
             row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
             row |= model_rows[step][-1] if step in model_rows else metrics
             for agent in agent_rows.get(step) or [{}]:
-                yield (
-                    run,
-                    row
-                    | {
-                        "AgentID" if column == "agent" else column: value
-                        for column, value in agent.items()
-                    },
-                )
+                yield row | {"AgentID" if k == "agent" else k: value for k, value in agent.items()}
+
+
+def last_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[RunRecord, Row]]:
+    """Yield each finished run with one row: its settings, and what the model has collected last."""
+    finished = [run for run in records if run.state == State.FINISHED]
+    model = _Collections(workspace, finished, "model")
+    for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
+        if run.state == State.FINISHED:
+            collected = model.of(run)
+            settings = _settings(run)
+            step = max(collected, default=run.steps)
+            row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
+            own = _as_final(run, collected[step][-1]) if collected else _results(run, settings)
+            yield run, row | own
+
+
+def _as_final(run: RunRecord, collected: Row) -> Row:
+    """Return collected values, with the run's result in place of a number that was read again later."""
+    later = {
+        name: run.metrics[stored_name(name)]
+        for name, value in collected.items()
+        if isinstance(value, int | float) and run.metrics.get(stored_name(name), value) != value
+    }
+    return collected | later
 
 
 def _results(run: RunRecord, settings: Row) -> Row:

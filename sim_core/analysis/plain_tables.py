@@ -8,9 +8,9 @@ A model may report a result under the name of a parameter. The result then keeps
 `batch_run`. With `infected=[1, 5]` at the start and a result `infected`, the values 1 and 5 are in the column
 `parameters.infected`. If the result only repeats the parameter, there is one column.
 
-The rows of `batch_run` hold only the data that the model has collected. `to_frame()` adds the other
-results of each run, such as named outcomes and the results of reporters. If a column with different
-values already has a result's name, such as the agents' `wealth`, the result is in `metrics.wealth`.
+`to_frame()` has one row for each run, so that a mean over its rows is a mean over runs. It begins with the
+columns of `batch_run` that describe a whole run, and adds the other results, such as named outcomes.
+If a column with different values already has a result's name, the result is in `metrics.NAME`.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ import numpy as np
 import pandas as pd
 from pandas.api.types import is_numeric_dtype
 
-from quorumlab.sim_core.analysis.batch_rows import rows_of_runs
+from quorumlab.sim_core.analysis.batch_rows import last_rows
 from quorumlab.sim_core.analysis.categories import categories_of, category_names
 from quorumlab.sim_core.analysis.frames import plain_factors, without_settings
 from quorumlab.sim_core.analysis.intervals import Interval
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, part_column
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names, part_column
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.metrics.names import PREFIX, RESOURCES, own_name
 from quorumlab.sim_core.runs.derived import overlap
@@ -37,8 +37,8 @@ SECTION = "parameters."
 
 
 def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the `batch_rows`, plus varied settings that a result hides, the part and results."""
-    run_rows = list(rows_of_runs(workspace, records))
+    """Return a row for each finished run, with its settings, its part and its results."""
+    run_rows = list(last_rows(workspace, records))
     frame = pd.DataFrame([row for _, row in run_rows])
     varied = [(_varied(run), row) for run, row in run_rows]
     for key in dict.fromkeys(key for run in records for key in _varied(run)):
@@ -53,23 +53,11 @@ def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
 
 
 def _with_results(frame: pd.DataFrame, runs: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return the rows with their missing results added. `runs` has the run of each row.
-
-    A named outcome describes the whole run. Any other result is a final value, so it is not added
-    to the rows of earlier steps.
-    """
-    codes, _ = pd.factorize(np.array(list(map(id, runs))))
-    distinct = list({id(run): run for run in runs}.values())
-    steps = pd.Series(pd.to_numeric(frame["Step"], errors="coerce"))
-    is_last = ~(steps < steps.groupby(codes).transform("max"))
-    named = meanings_of(distinct).defined
+    """Return the rows of these runs with their missing results added."""
     columns = dict(frame.items())
-    for (name, other_name), values in _results(distinct):
-        row_values = values.take(codes).reset_index(drop=True)
+    for (name, other_name), values in _results(runs):
         for column in (name, other_name):
-            if column not in columns:
-                columns[column] = row_values if name in named else row_values.where(is_last)
-            if _agree(columns[column][is_last], row_values[is_last]):
+            if _agree(columns.setdefault(column, values), values):
                 break
     return pd.DataFrame(columns)
 

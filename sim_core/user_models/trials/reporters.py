@@ -30,6 +30,7 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.early_warnings import note_early
+from quorumlab.sim_core.user_models.intervention import STEP
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import REPORTERS_KEY, Values
@@ -47,14 +48,15 @@ READ_ONLY = (
 
 
 def expect_working(settings: ExternalSettings, loaded: LoadedModel) -> None:
-    """Check that the reporters can be loaded and called. One trial serves all points.
+    """Check that the reporters can be loaded and called. One trial serves all points that change the same names.
 
     Raises:
         ConfigurationError: with the file and line of the fault.
     """
     if settings.collect.reporters is None:
         return
-    key = repr([REPORTERS_KEY, settings.program, settings.frozen, settings.collect])
+    changed = sorted(settings.intervention) if settings.intervention.get(STEP) is not None else []
+    key = repr([REPORTERS_KEY, settings.program, settings.frozen, settings.collect, changed])
     objection = current_planning_cache().once(key, partial(_objection, settings, loaded))
     if objection is not None:
         raise ConfigurationError(objection.removeprefix(f"{REPORTERS_KEY}: "), key=REPORTERS_KEY)
@@ -64,7 +66,7 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
     # Imported here, because workers need no database.
     from quorumlab.sim_core.user_models.reuse import has_tried_reporters
 
-    if has_tried_reporters(loaded.checkout.version, settings):
+    if not settings.intervention and has_tried_reporters(loaded.checkout.version, settings):
         return None
     try:
         short_run(settings, loaded, "the reporters")

@@ -18,7 +18,7 @@ FILES = {
                 super().__init__(seed=seed)
                 self.gain = rain - leak
                 self.level = 0.0
-                Fish(self)
+                Fish.create_agents(self, 3)
                 self.datacollector = mesa.DataCollector({"level": "level"}, {"size": "size"})
 
             def step(self):
@@ -65,18 +65,17 @@ def test_frames_have_factors_parts_and_results(tmp_path, monkeypatch):
         }
         assert set(frame["rain"]) == {1, 2}
         assert frame["leak"].nunique() == 2
-    for frame in (rows, done.steps, done.table("model")):
+    for frame in (done.steps, done.table("model")):
         assert set((frame["level"] / (frame["rain"] - frame["leak"])).round(9)) == {1, 2, 3}
 
     gain = rows["rain"] - rows["leak"]
-    is_last = rows["Step"] == 4
-    last = rows[is_last]
+    assert rows["Step"].tolist() == [4] * 8, "one row for each run, whatever collect.every"
+    assert rows["level"].tolist() == pytest.approx((2 * gain).tolist())
     assert rows["peak"].tolist() == pytest.approx((3000 * gain).tolist())
-    assert last["litres"].tolist() == pytest.approx((2000 * gain[is_last]).tolist())
-    assert rows.loc[~is_last, "litres"].isna().all()
-    assert set(zip(last["rain"], last["mood"], strict=True)) == {(1, "dry"), (2, "wet")}
-    assert (set(last["size"]), set(last["metrics.size"])) == ({7}, {100})
-    assert not {"metrics.level", "wall_seconds"} & {*rows}
+    assert rows["litres"].tolist() == pytest.approx((2000 * gain).tolist())
+    assert set(zip(rows["rain"], rows["mood"], strict=True)) == {(1, "dry"), (2, "wet")}
+    assert (set(rows["size"]), set(done.agents["size"])) == ({100}, {7})
+    assert not {"metrics.level", "wall_seconds", "AgentID"} & {*rows}
 
 
 def test_rows_of_batch_run_come_first(tmp_path, monkeypatch):
@@ -85,6 +84,18 @@ def test_rows_of_batch_run_come_first(tmp_path, monkeypatch):
     done = run(
         *QUICK, model="m.py:Pond", parameters={"rain": [1], "seed": [1]}, steps=2, quiet=True
     )
-    as_in_mesa = pd.DataFrame(done)
+    assert len(pd.DataFrame(done)) == 3
+    as_in_mesa = pd.DataFrame(done).drop(columns=["AgentID", "size"]).head(1)
     assert "size.mean" not in as_in_mesa
     pd.testing.assert_frame_equal(done.to_frame().iloc[:, : as_in_mesa.shape[1]], as_in_mesa)
+
+
+def test_row_has_the_result_of_the_run_if_the_model_collects_before_its_work(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    collect = "self.datacollector.collect(self)"
+    source = (
+        FILES["m.py"].replace(collect, "").replace("self.level +=", f"{collect}; self.level +=")
+    )
+    write({"m.py": source})
+    done = run(*QUICK, model="m.py:Pond", steps=2, replicates=1, quiet=True)
+    assert done.to_frame()["level"].tolist() == done.means["level"].tolist() == [2]

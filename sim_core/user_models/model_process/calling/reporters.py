@@ -16,9 +16,9 @@ A class that runs in one call is read once, after that call. A reporter such as 
 then also gets what the call has returned. The reporters of a function get its return value, and those of a
 script get its module. What a reporter returns goes through `Report.flatten`, like the model's own results.
 
-Each further argument without a default gets the run's parameter of that name, as in
-`def theory(result, load)`. An argument with a default keeps it, whatever its name, so that a reporter
-of an earlier release gives the same numbers.
+Each further argument gets the run's parameter of that name, as in `def theory(result, load)`. A default
+counts only if the model has no such parameter. If the run's intervention sets that name too, the
+reporter is refused, since the parameter would be the value from before the change.
 
 Reporters take the place of the two sources that are only a last resort: unnamed
 attributes, and printed text. Otherwise `def served(model): return model.served` would clash with the guess.
@@ -34,7 +34,7 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from typing import Any
 
 from ..protocol import REPORTERS_KEY, Unusable, Values, format_error
@@ -69,22 +69,22 @@ def takes_result(reporter: Callable[..., Any]) -> bool:
     return list(inspect.signature(reporter).parameters)[1:2] == ["result"]
 
 
-def parameters_asked_by(reporter: Callable[..., Any]) -> list[str]:
-    """Return the names of the model's parameters that a reporter asks for.
+def parameters_asked_by(reporter: Callable[..., Any], known: Collection[str]) -> list[str]:
+    """Return those of the model's parameters that a reporter names.
 
-    >>> parameters_asked_by(lambda model, result, load, *, tills, digits=2: 0)
+    >>> parameters_asked_by(lambda model, result, load, *, tills=1, digits=2: 0, ["tills", "load"])
     ['load', 'tills']
     """
     further = list(inspect.signature(reporter).parameters.values())[1 + takes_result(reporter) :]
     named = [x for x in further if x.kind in (x.POSITIONAL_OR_KEYWORD, x.KEYWORD_ONLY)]
-    return [each.name for each in named if each.default is each.empty]
+    return [each.name for each in named if each.name in known]
 
 
 def with_parameters(functions: Functions, parameters: Values) -> Functions:
     """Return reporters that have got the parameters that they ask for."""
     bound: Functions = {}
     for name, function in functions.items():
-        values = {each: parameters[each] for each in parameters_asked_by(function)}
+        values = {each: parameters[each] for each in parameters_asked_by(function, parameters)}
         bound[name] = functools.partial(function, **values) if values else function
     return bound
 
@@ -94,10 +94,19 @@ def read_by(reporter: Callable[..., Any], model: Any, *returned: Any) -> Any:
     return reporter(model, *returned) if returned and takes_result(reporter) else reporter(model)
 
 
+def _attributes_in(changed: Values) -> Iterator[str]:
+    """Yield the names at any depth of an intervention's values, without leading underscores."""
+    for path, value in changed.items():
+        yield from (name.lstrip("_") for name in path.split("."))
+        if isinstance(value, dict):
+            yield from _attributes_in(value)
+
+
 class Reporters:
     """The reporters of one run, and what they have returned last. Without functions, it is false."""
 
-    def __init__(self, functions: Functions, file: str = "") -> None:
+    def __init__(self, functions: Functions, file: str = "", known: Collection[str] = ()) -> None:
+        self._known = known
         self.functions = functions
         self.file = file
         self.values: Values = {}
@@ -118,7 +127,7 @@ class Reporters:
         if file is None:
             return cls({})
         try:
-            reporters = cls(reporters_in(file, folder), file)
+            reporters = cls(reporters_in(file, folder), file, parameters)
         except Unusable:  # the guard of a trial has stopped it
             raise
         except (Exception, SystemExit) as error:
@@ -130,7 +139,7 @@ class Reporters:
             )
         for name, function in reporters.functions.items():
             signature = inspect.signature(function)
-            known = [each for each in parameters_asked_by(function) if each in parameters]
+            known = parameters_asked_by(function, parameters)
             try:
                 signature.bind(*[None] * (1 + takes_result(function)), **dict.fromkeys(known))
             except TypeError:
@@ -142,16 +151,35 @@ class Reporters:
                 ) from None
         return reporters
 
+    def expect_unchanged(self, changed: Values) -> None:
+        """Check that no reporter asks for a parameter that is among an intervention's values.
+
+        Raises:
+            BadReporter: one does.
+        """
+        names = set(_attributes_in(changed))
+        for name, function in self.functions.items():
+            for asked in parameters_asked_by(function, self._known):
+                if asked.lstrip("_") in names:
+                    raise BadReporter(
+                        f"{self.place_of(name)} asks for the parameter {asked}, but the intervention "
+                        f"changes {asked}. Read it from the model instead, as in model.{asked}"
+                    )
+
     def take_parameters(self, value_of: Callable[[str], Any]) -> None:
         """Look up the parameters that the reporters ask for, once the run has started."""
-        asked = (name for each in self.functions.values() for name in parameters_asked_by(each))
+        asked = (
+            name
+            for each in self.functions.values()
+            for name in parameters_asked_by(each, self._known)
+        )
         self.parameters = {name: value_of(name) for name in dict.fromkeys(asked)}
         self._bound = with_parameters(self.functions, self.parameters)
 
     def only(self, names: Collection[str]) -> Reporters:
         """Return some of the reporters."""
         functions = {name: each for name, each in self.functions.items() if name in names}
-        some = Reporters(functions, self.file)
+        some = Reporters(functions, self.file, self._known)
         some.take_parameters(self.parameters.__getitem__)
         return some
 

@@ -79,8 +79,8 @@ FILES = {
         def got(result, size, scale, seed):
             return {"is_tuple": type(size) is tuple, "width": size[0], "scale": scale, "seed": seed}
 
-        def kept(result, scale=7):
-            return scale
+        def kept(result, scale=70, offset=6):
+            return scale + offset
     """,
     "of_dice.py": "def share(model, result, *, sides, throws):\n    return result / sides / throws",
     "of_walk.py": "def strides(model, stride):\n    return model.position / stride",
@@ -152,7 +152,7 @@ def test_class_may_only_group_functions(project):
     assert project.run("walks.py:Formulas.square", "parameters.side=3").metrics == {"result": 9}
 
 
-def test_reporter_gets_the_arguments_of_the_run_and_keeps_its_own_defaults(project):
+def test_reporter_gets_the_arguments_of_the_run_and_keeps_only_other_defaults(project):
     run = checked(project, "walks.py:area", "parameters.size=[4,5]", "collect.reporters=of_area.py")
     got = {"got.is_tuple": 1, "got.width": 4, "got.scale": 1, "got.seed": SEEDS[0]}
     assert run.metrics == got | {"kept": 7, "area": 20}
