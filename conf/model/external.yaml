@@ -14,8 +14,8 @@ classes: {} # the class that builds an argument from nested parameters, such as 
 seed_parameter: null # the parameter that takes the seed; null: one with a usual name
 seed_type: null # int, int31, numpy, random or random_state; null: as annotated, or int
 further_seeds: null # other parameters that each get a seed; null: those with a usual name
-stop_when: null # done, not running or never; null: not running, if that is a boolean
-check_seed: true # check the results by repeating one run with a plain script, and with the model's own run()
+stop_when: null # done, not running or never; null: not running; without simulation.steps, also a flag such as done
+check_seed: true # check the results by repeating one run with a plain script
 isolation: null # fork, shared, reimport, process or none; null: the fastest that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true
 inputs: [] # further files or patterns that results depend on
@@ -38,7 +38,7 @@ collect:
   every: null # tables keep every Nth collection and the last; null: `agents` keeps the last, `model` keeps all
 
 simulation:
-  steps: null # null: a run has 100 steps, or 1 step if the model is a function
+  steps: null # null: a model with steps runs until it ends, and is refused if it has no end
 
 checkpoint:
   every: null # null: quorumlab saves only long runs, at intervals that it chooses

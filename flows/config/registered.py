@@ -83,8 +83,8 @@ STEP_HELP = (
     "The first step with the change. The intervention is made only if you change one of its "
     "fields, or give one a list."
 )
-FOR_READERS = {"guessed", "trial", "source", "doubts", "warnings", "if_untried"}
-"""The parts of a binding that are only informative, and do not affect runs."""
+FOR_READERS = {"guessed", "trial", "source", "doubts", "warnings", "if_untried", "max_steps"}
+"""The parts of a binding that are only informative, or do not affect the results of runs."""
 
 
 @dataclass(frozen=True)

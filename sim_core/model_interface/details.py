@@ -12,7 +12,6 @@ class Details(TypedDict, total=False):
     seed: int  # as the model got it
     mesa_seed: int  # what a Mesa model without a seed was given
     length: int  # the steps that the model took
-    is_cut_off: bool  # the model would have gone on
     changed: list[str]  # the attributes that its intervention gave another value, or "apply"
     source: str  # where the metrics were found
     units: dict[str, str]
@@ -35,8 +34,6 @@ class Details(TypedDict, total=False):
     reproducible: bool
     gets_no_seed: bool
     seed_advice: str
-    own_way: str  # whether the model's own `run()` agrees
     # Added when results are read
-    can_end: bool
     uses_no_randomness: bool
     replicates_differ: bool

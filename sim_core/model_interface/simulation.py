@@ -57,9 +57,7 @@ class Progress:
     The engine reads these keys, if a model sets them:
 
     - `warnings`: shown wherever the results are. Each is a `Doubt.to_json()` or a sentence.
-    - `length`: the number of steps of a run that has ended by itself. `is_cut_off` is true if the
-      run was still going at a horizon that the user did not choose. That gets a warning if
-      another run has ended, or if `can_end` says that the model may end by itself.
+    - `length`: the number of steps of a run that has ended by itself.
     - `units`: the unit of each metric in this run, by name.
     - `doubts`: such a warning for each setting that may have no effect, by its key.
     - `reproducible`, `gets_no_seed` and `seed_advice`: see `SeedCheck`.

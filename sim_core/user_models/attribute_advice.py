@@ -19,11 +19,12 @@ from collections.abc import Iterable, Sequence
 from keyword import iskeyword
 from textwrap import indent
 
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.model_process.messages import Description
 from quorumlab.sim_core.user_models.model_process.protocol import Values
-from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSettings
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.signatures import names_of
 
 ADVICE = """\
@@ -95,7 +96,7 @@ def _advice(
         f"def {function}({', '.join(['*', *heading] if heading else [])}):",
         *(f"    {line}" for line in body),
     ]
-    steps = settings.simulation.steps if settings.simulation.steps > 1 else DEFAULT_STEPS
+    steps = settings.simulation.steps if settings.simulation.steps not in (1, OPEN) else "N"
     return ADVICE.format(
         reason=reason,
         file=place["file"],

@@ -94,6 +94,8 @@ class Binding(Frozen):
     """As the setting. With None, only a `running` that is the boolean False ends a run."""
     can_end: Added[bool] = False
     """Whether the model has a way to end a run of steps by itself. It may never use that way."""
+    max_steps: Added[int | None] = None
+    """The steps at which a run fails that has not ended, if the user has set none (`run_length.py`)."""
     source: Source | None = None
     """Where the metrics of a step come from, as far as that is known before a run."""
     read_again: tuple[str, ...] = ()
@@ -103,7 +105,7 @@ class Binding(Frozen):
     own_way: str | None = None
     """A method such as `run()` that the class has, and that is not used."""
     if_untried: str | None = None
-    """The warning for an experiment in which the check has not tried `own_way`."""
+    """A warning about `own_way` that releases up to 0.8.0 have stored."""
     confirmed: tuple[str, ...] = ()
     """Settings that say only what would have been guessed. Run keys leave them out."""
     guessed: tuple[str, ...] = ()

@@ -9,6 +9,7 @@ import json
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, values_of
@@ -127,12 +128,16 @@ def _runs_by(settings: ExternalSettings, binding: Binding) -> str:
         return f"one call of {binding.method}(){_guessed(binding, 'kind')}"
     if binding.kind in RUNS_BY:
         return RUNS_BY[binding.kind] + _guessed(binding, "kind")
-    text = f"{settings.simulation.steps:,} x step()"
-    if "steps" in binding.guessed:
-        text += " (the default)"
-    if binding.stop_when not in (None, "never"):
+    is_open = settings.simulation.steps == OPEN
+    text = "step()" if is_open else f"{settings.simulation.steps:,} x step()"
+    if "steps" in binding.guessed and binding.max_steps is None:
+        text += " (the default)"  # of releases up to 0.8.0
+    until = " until" if is_open else ", or until"
+    if binding.max_steps is not None and settings.stop_when is None:
+        text += f"{until} the model ends"
+    elif binding.stop_when not in (None, "never"):
         negation, _, name = str(binding.stop_when).rpartition(" ")
-        text += f", or until `{name}` is {not negation}{_guessed(binding, 'stop_when')}"
+        text += f"{until} `{name}` is {not negation}{_guessed(binding, 'stop_when')}"
     return text + (f"; its {binding.own_way}() is not used" if binding.own_way else "")
 
 
@@ -200,9 +205,3 @@ def _of_a_step(binding: Binding) -> str:
         text = f"Mesa's table, as the model collects it{guessed}"
         return f"{text}; read again at the end" if guessed else text
     return f"{AFTER_EACH_STEP.get(str(binding.source), 'what it reports')} after each step"
-
-
-def own_way_advice(program: str, method: str) -> str:
-    """Return how to choose between a class's own method and its steps."""
-    name = program.rpartition(":")[2]
-    return f"To end this warning, write {name}.step for {name} where you name the model, or {name}.{method} to use it."

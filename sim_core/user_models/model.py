@@ -43,7 +43,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
     Sizing,
 )
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, digest_records
-from quorumlab.sim_core.model_interface.lengths import OwnLength
+from quorumlab.sim_core.model_interface.lengths import OPEN, OwnLength
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
@@ -80,12 +80,12 @@ from quorumlab.sim_core.user_models.provenance import ExternalProvenance
 from quorumlab.sim_core.user_models.reporters import with_relative_reporters
 from quorumlab.sim_core.user_models.request import binding_of, edited_files, seed_of
 from quorumlab.sim_core.user_models.settings import (
-    DEFAULT_STEPS,
     ExternalExperiment,
     ExternalSettings,
     name_of,
 )
 from quorumlab.sim_core.user_models.stamp import STAMP
+from quorumlab.sim_core.user_models.trials.ends import expect_clear_course
 from quorumlab.sim_core.user_models.trials.formulas import expect_unambiguous
 from quorumlab.sim_core.user_models.trials.intervention import (
     expect_fitting,
@@ -288,7 +288,7 @@ class External(
         if env_set:
             identity["hydra"] = {"job": {"env_set": dict(env_set)}}
         identity["program"] = name_of(settings.program)
-        if not settings.extendable:
+        if not settings.extendable or settings.simulation.steps == OPEN:
             identity["steps"] = settings.simulation.steps
         return identity
 
@@ -321,6 +321,7 @@ class External(
         expect_stepped(settings, loaded)
         expect_fitting(settings, loaded)
         expect_working(settings, loaded)
+        expect_clear_course(settings, loaded)
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions
@@ -398,13 +399,13 @@ def _settings_in(values: dict[str, Any]) -> ExternalSettings:
     """Return the user's settings among composed values, in which the steps may still be open."""
     given = {key: values[key] for key in ExternalSettings.model_fields.keys() & values.keys()}
     simulation = values["simulation"]
-    steps = DEFAULT_STEPS if simulation["steps"] is None else simulation["steps"]
+    steps = OPEN if simulation["steps"] is None else simulation["steps"]
     given |= {"parameters": given_parameters(values["parameters"]), "binding": None}
     return validated(ExternalSettings, given | {"simulation": simulation | {"steps": steps}})
 
 
 def _detected(given: ExternalSettings, values: dict[str, Any]) -> ExternalSettings:
-    has_steps = values["simulation"]["steps"] is not None
+    has_steps = values["simulation"]["steps"] not in (None, OPEN)
     return detected(given, loaded_model_of(given), has_steps=has_steps, experiment=values)
 
 

@@ -20,7 +20,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance, Source, St
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.request import binding_of
-from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSettings
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_seeds import without_seed_doubts
 from quorumlab.sim_core.user_models.stamp import has_current_stamp
 from quorumlab.sim_core.versions.store import (
@@ -122,25 +122,18 @@ class ExternalProvenance(Provenance):
         return binding_notes(config)
 
     def details_for(self, settings: Stored, details: dict[str, Any]) -> dict[str, Any]:
-        """Say that a run is cut off only if the point has the default number of steps.
-
-        Earlier releases have guessed `uses_no_randomness` from words in the code. It is left out, and so
-        are the warnings about shared seeds (`shared_seeds.py`).
+        """Leave out the warnings about shared seeds (`shared_seeds.py`), and two guesses of earlier releases.
 
         This is decided when results are read, because experiments with different settings share runs.
         """
+        del settings
         details = without_seed_doubts(details)
         if "uses_no_randomness" not in details and "is_cut_off" not in details:
             return details  # many runs may share them
-        found = {k: v for k, v in details.items() if k not in ("uses_no_randomness", "is_cut_off")}
-        binding = settings.get("binding") or {}
-        is_default = "steps" in binding.get("guessed", ())
-        if details.get("is_cut_off") and is_default and details["length"] == DEFAULT_STEPS:
-            found |= {"is_cut_off": True, "can_end": binding.get("can_end", False)}
-        return found
+        return {k: v for k, v in details.items() if k not in ("uses_no_randomness", "is_cut_off")}
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
-        """Warn if no run has tried the class's own `run()`."""
+        """Repeat the stored warning of a release up to 0.8.0 that has not tried the class's own `run()`."""
         binding = config.get("binding") or {}
         if not binding.get("if_untried") or any("own_way" in each for each in details):
             return ()

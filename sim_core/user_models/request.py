@@ -21,6 +21,7 @@ from __future__ import annotations
 import hashlib
 from functools import lru_cache
 
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.user_models.binding import FURTHER_PLACES, Binding
@@ -33,9 +34,10 @@ from quorumlab.sim_core.user_models.model_process.messages import Request
 from quorumlab.sim_core.user_models.model_process.nested import with_values
 from quorumlab.sim_core.user_models.model_process.protocol import APPLY, Values
 from quorumlab.sim_core.user_models.parameters import LITERAL, makers_of, with_literals
+from quorumlab.sim_core.user_models.run_length import steps_to_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
 
-SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed")
+SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "max_steps")
 """The fields of the binding that the model's process needs."""
 
 
@@ -129,7 +131,8 @@ def prepared_request(
         "is_seed_passed": binding.seed_parameter is not None,
         "seeding": seeding_of(settings),
         "replicate": replicate.number,
-        "steps": settings.simulation.steps,
+        "steps": steps_to_request(settings, binding),
+        "is_open": settings.simulation.steps == OPEN,
         "collect": vars(settings.collect),
         "isolation": forced_by(settings.isolation),
         "saves": False,

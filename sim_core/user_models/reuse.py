@@ -216,6 +216,17 @@ def has_tried_reporters(version: Version, settings: ExternalSettings) -> bool:
     )
 
 
+def has_tried_course(version: Version, settings: ExternalSettings) -> bool:
+    """Return whether an experiment with this code, model and length has passed `trials/ends.py`."""
+    return any(
+        name_of(config["program"]) == name_of(settings.program)
+        and "max_steps" in (config.get("binding") or {})
+        and config["stop_when"] == settings.stop_when
+        and config["simulation"]["steps"] == settings.simulation.steps
+        for config in (each.config for each in _experiments_of(version))
+    )
+
+
 def _experiments_of(version: Version) -> list[Experiment]:
     if not Workspace(version.workspace).has_ledger:
         return []

@@ -30,7 +30,6 @@ from quorumlab.sim_core.user_models.intervention import checked_section
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.variables import HydraSection
 
-DEFAULT_STEPS = 100
 _ANY_NUMBERS = TypeAdapter(dict[str, JsonValue])
 Seeding = Literal["shared", "single", "separate"]
 """With `shared`, all generators got the same seed, as they did before 0.3.0. With `separate`, each
@@ -164,12 +163,11 @@ class ExternalSettings(ModelSettings):
     """Further parameters that each get a seed of their own. The default is the parameters that have
     a usual name for a seed."""
     stop_when: Added[Annotated[str | None, AfterValidator(_naming_an_attribute)]] = None
-    """The attribute with which a model that takes steps ends its run early, such as `done` or `not
-    running`. With `never`, no attribute ends a run. The default is `not running` if the model has a
-    boolean `running`."""
+    """The attribute with which a model that takes steps ends its run, such as `done` or `not
+    running`. `step` stands for what `step()` returns. With `never`, no attribute ends a run. By
+    default, a boolean `running` does, and without `simulation.steps` also a flag such as `done`."""
     check_seed: bool = True
-    """Whether quorumlab checks the numbers of one run by repeating that run with a plain script,
-    and with the model's own `run()`."""
+    """Whether quorumlab checks the numbers of one run by repeating that run with a plain script."""
     collect: CollectSection = CollectSection()
     isolation: Literal["fork", "process", "none", "reimport", "shared"] | None = None
     """Where a run starts: in a `fork` of the process that has imported the model, in a fork that short

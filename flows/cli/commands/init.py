@@ -299,8 +299,6 @@ def _binding_template_values(settings: ExternalSettings) -> dict[str, Any]:
     if binding.seed_parameter is not None:
         keys["seed_parameter"] = binding.seed_parameter
         keys["further_seeds"] = list(binding.further_seeds)
-    if binding.stop_when is not None:
-        keys["stop_when"] = binding.stop_when
     lines = [f"{title:<9}{text}" for title, text in binding_lines(settings, binding)]
     is_read = binding.source == "collectors"
     return {

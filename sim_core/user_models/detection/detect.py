@@ -11,13 +11,13 @@
    If the user asks a function for several steps, the model that it returns is stepped. Nothing else
    can decide that, because a function may just as well return a model that has finished its run.
 2. The parameters that take seeds (`seeds.py`).
-3. The number of steps (`_steps`), and which generators need seeds of their own (`_seeding`).
+3. The number of steps (`_steps`, `run_length.py`), and which generators need seeds of their own (`_seeding`).
 4. For a class that is stepped, what ends a run and when its values are read (`_of_steps`).
 
 In doubt, `run()` is preferred to `step()`. It may do more than call `step()`, such as a warm-up or a final
 sum, so only `run()` is sure to give what the model gives by hand. Stepping is worth that risk where a class
-reports each step, because it gives series and checkpoints. `trials/check.py` then tries `run()` as well,
-and warns if the numbers differ.
+reports each step, because it gives series and checkpoints. `trials/own_way.py` then tries `run()` as well,
+and the user must choose if the numbers differ.
 
 Step 4 needs the trial of the model, because the source does not tell two things:
 
@@ -38,6 +38,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.attribute_advice import attribute_advice, stepping_advice
@@ -49,7 +50,6 @@ from quorumlab.sim_core.user_models.binding import (
     takes_steps,
     warning_fields,
 )
-from quorumlab.sim_core.user_models.binding_words import own_way_advice
 from quorumlab.sim_core.user_models.detection.seeds import SeedGuess
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Description
@@ -61,8 +61,8 @@ from quorumlab.sim_core.user_models.model_process.protocol import (
 from quorumlab.sim_core.user_models.parameters import recorded
 from quorumlab.sim_core.user_models.pool import described
 from quorumlab.sim_core.user_models.reporters import expect_python_object
+from quorumlab.sim_core.user_models.run_length import max_steps_of
 from quorumlab.sim_core.user_models.settings import (
-    DEFAULT_STEPS,
     ExternalSettings,
     Seeding,
     name_of,
@@ -123,6 +123,7 @@ def detected(
         confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
         trial=trial,
         can_end=kind == "agentpy" and not method,
+        max_steps=max_steps_of(settings, description) if steps == OPEN else None,
         **seeds.fields(),
     )
     simulation = settings.simulation.model_copy(update={"steps": steps})
@@ -136,7 +137,7 @@ def detected(
         )
     if kind == "steps":
         return settings.model_copy(update={"binding": _of_steps(settings, loaded, experiment)})
-    _expect_no_step_settings(settings)
+    _expect_no_step_settings(settings, binding)
     return settings
 
 
@@ -275,17 +276,7 @@ def _of_steps(
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
     runs = [name for name in description["signatures"] if name not in ("", "step")]
     own_way = None if description["named_method"] else next(iter(runs), None)
-    doubts = [
-        Doubt(
-            "setup-not-called",
-            "{subject} is not called",
-            (f"{name}()",),
-            "If the model needs it, call it in __init__.",
-        )
-        for name in description["uncalled_setup"]
-    ]
-    if guesses_reading:
-        doubts += _about_reading(seen)
+    doubts = _about_reading(seen) if guesses_reading else []
     return binding.model_copy(
         update={
             "stop_when": settings.stop_when or stop_when,
@@ -293,8 +284,6 @@ def _of_steps(
             "source": "metrics" if description["has_metrics"] else seen.source,
             "read_again": read_again,
             "own_way": own_way,
-            "if_untried": own_way
-            and f"The model's own {own_way}() is not used, and was not tried. {own_way_advice(settings.program, own_way)}",
             "guessed": binding.guessed + _true_keys(guessed),
             **warning_fields([*binding.doubts, *doubts]),
             "trial": trial,
@@ -347,13 +336,9 @@ def _expect_parquet_reader(settings: ExternalSettings, description: Description)
 
 def _about_reading(trial: FirstLook) -> list[Doubt]:
     advice = "For values at the end of each step, set collect.again=true, and otherwise collect.again=false."
-    if trial.changed_later:
-        reason = "but it changes {subjects} later in the step"
-    elif trial.failure:
-        reason = f"since a trial could not tell when it does ({trial.failure})"
-    else:
+    if not trial.changed_later:
         return []
-    text = f"The results are what the model collected, {reason}"
+    text = "The results are what the model collected, but it changes {subjects} later in the step"
     return [Doubt("collected-early", text, trial.changed_later, advice)]
 
 
@@ -387,7 +372,7 @@ def _steps(
             f"parameters.steps={own}, but simulation.steps={steps}: set only one",
             subjects=("parameters.steps",),
         )
-    return steps or own or DEFAULT_STEPS
+    return steps or own or 100
 
 
 def _seeding(kind: Kind, description: Description, *, has_parameter: bool) -> Seeding:
@@ -398,9 +383,10 @@ def _seeding(kind: Kind, description: Description, *, has_parameter: bool) -> Se
     return "separate" if has_parameter or has_others else "single"
 
 
-def _expect_no_step_settings(settings: ExternalSettings) -> None:
+def _expect_no_step_settings(settings: ExternalSettings, binding: Binding) -> None:
+    is_own_end = binding.kind == "program" and settings.stop_when == "done"
     for key, value in (
-        ("stop_when", settings.stop_when),
+        ("stop_when", None if is_own_end else settings.stop_when),
         ("collect.again", settings.collect.again),
     ):
         if value is not None:

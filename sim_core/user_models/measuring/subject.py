@@ -11,6 +11,7 @@ from typing import Any
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.details import Details
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.runs.point_values import Scalar, flatten
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -95,7 +96,8 @@ class Subject:
         binding = binding_of(settings)
         defaults = self.loaded.signature(settings).get("parameters", {})
         given = {k: v for k, v in settings.parameters.items() if (k, v) not in defaults.items()}
-        given |= {"steps": settings.simulation.steps} if binding.is_stepwise else {}
+        has_steps = binding.is_stepwise and settings.simulation.steps != OPEN
+        given |= {"steps": settings.simulation.steps} if has_steps else {}
         words = (f"{key}={shortened(str(value), 60)}" for key, value in flatten(given).items())
         return " ".join([name_of(settings.program), *words])
 
@@ -211,7 +213,7 @@ class Subject:
             names = [own_name(name) for name in first.results]
             found = Found(names, first.details.get("source"), mesa_seed)
             request = self.request(number)
-            steps = settings.simulation.steps
+            steps = request["steps"]
             spelled = spelling(request, self._ask)
             main = MeasuredMain(settings, self.loaded, request, spelled, found, steps)
             self._scripts[number] = written(main)

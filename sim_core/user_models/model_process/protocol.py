@@ -32,6 +32,13 @@ MAX_LISTED = 8
 # quorumlab needs these too. They stand here so that it need not import the code that runs models.
 NOT_STEPPED = "simulation.steps: "
 """The start of the error for a function that returns nothing that can be stepped."""
+END_FLAGS = (
+    "done", "finished", "terminated", "stopped", "ended", "completed", "game_over",
+    "is_done", "is_finished", "is_over", "has_ended",
+)  # fmt: skip
+"""The names of booleans with which models say that they have ended."""
+RETURNED = "step"
+"""In `stop_when`, this stands for what `step()` has returned."""
 HEAD_START = "QUORUMLAB_HEAD_START"
 """Variable that asks for the pause."""
 APPLY = "apply"

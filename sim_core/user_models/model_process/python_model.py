@@ -77,6 +77,7 @@ from .reading.kept_tables import keep
 from .reading.report import Report
 from .reading.returned import metrics_of, unpacked
 from .reading.text import ResultFile, read_printed
+from .trials.end import try_to_end
 from .trials.own_way import run_own_way
 from .trials.trial import sample_tables, try_out
 
@@ -263,12 +264,15 @@ class PythonModel:
                 change = Intervention(**request["intervention"], folder=str(self.folder))
                 found = try_intervention(stepper, change, request["words"])
                 yield {"done": True, "found": found}
+            elif task == "end":
+                found = try_to_end(stepper, request["steps"], may_get_flag=request["may_get_flag"])
+                yield {"done": True, "found": found}
             elif task == "sample":
                 yield sample_tables(stepper, request["steps"]) | {"done": True}
             else:
                 stepper.reporters = self._reporters(adapter, request)
                 stepper.reporters.take_parameters(partial(adapter.value_of, request=request))
-                yield run_own_way(stepper, request["own_way"]) | {"done": True}
+                yield {"done": True, "found": run_own_way(stepper, request["own_way"])}
         except BadReporter:
             raise
         except Exception as error:
@@ -301,6 +305,7 @@ class PythonModel:
             metrics = started.final()
             keep(report, started.tables())
             end |= {"length": started.length, "is_running": started.would_go_on(request["steps"])}
+            end["flag"] = started.flag
             end["last_collected"] = started.last_collected(metrics)
         else:
             if reporters:

@@ -26,6 +26,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from quorumlab.sim_core.text.infinity import as_literal
+from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.arguments import EMPTY, converted
 from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
@@ -34,7 +35,7 @@ from quorumlab.sim_core.user_models.model_process.commands import command_of
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
 from quorumlab.sim_core.user_models.model_process.program_lines import REQUEST_KEYS
-from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.model_process.protocol import END_FLAGS, RETURNED, Values
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
@@ -271,6 +272,9 @@ class MainFunction:
             step = "take_step(model, simulator)"
         else:
             step = "take_step(model)"
+        if str(self.settings.stop_when).rpartition(" ")[2] == RETURNED:
+            yield "returned = None"
+            step = f"(returned := {step})"
         if binding_of(self.settings).source == "metrics":
             yield from self._steps_with_metrics(step)
         else:
@@ -284,7 +288,7 @@ class MainFunction:
             reads += self._read_named()
             places.append("named")
         reads += self._call_reporters("model")
-        going_on = _going_on(binding_of(self.settings).stop_when)
+        going_on = _going_on(binding_of(self.settings))
         yield from self._loop(going_on, [step, *reads], places)
         yield "if step == 0:"  # the model was at its end from the start, so nothing was read
         yield from _indented(reads)
@@ -303,7 +307,7 @@ class MainFunction:
         places += ["count_of(model)", "model"]
         yield "result, earlier = None, {}"
         lines = [NOTE_PROGRESS, f"result = {step}", *reads]
-        yield from self._loop(_going_on(binding.stop_when), lines, places)
+        yield from self._loop(_going_on(binding), lines, places)
         if reads:
             yield "if step == 0:"
             yield from _indented(reads)
@@ -444,7 +448,15 @@ def _seeding(seeds: dict[str, int]) -> Lines:
             yield line.format(seed=seed, second=derived_seed(seed, "random"))
 
 
-def _going_on(stop_when: str | None) -> str:
+def _going_on(binding: Binding) -> str:
+    """Return what the model's flags add to the condition of the loop."""
+    condition = _by_stop_when(binding.stop_when)
+    if binding.max_steps is None or "stop_when" not in binding.guessed:
+        return condition
+    return f"{condition} and not has_flag(model, {END_FLAGS!r})"
+
+
+def _by_stop_when(stop_when: str | None) -> str:
     """Return what `stop_when` adds to the condition of the loop."""
     if stop_when == "never":
         return ""
@@ -453,6 +465,8 @@ def _going_on(stop_when: str | None) -> str:
     if stop_when == "not running":
         return " and getattr(model, 'running', True)"
     negation, _, name = stop_when.rpartition(" ")
+    if name == RETURNED:
+        return f" and str(returned) != '{not negation}'"
     value = f"attributes(model, [{name!r}])[{name!r}]"
     if negation:
         return f" and {value}"

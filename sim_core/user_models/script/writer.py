@@ -56,7 +56,9 @@ def script_of(
         ModelFailed: the model cannot be imported, or an argument cannot be written down.
     """
     request = prepared_request(settings, replicate, loaded)
-    writer = MainFunction(settings, loaded, request, spelling(request, ask), found, steps)
+    writer = MainFunction(
+        settings, loaded, request, spelling(request, ask), found, min(steps, request["steps"])
+    )
     variables = _variables(settings, loaded, is_inherited=not is_for_user)
     return written(writer, [*variables, *_edits(settings, replicate, loaded)])
 

@@ -10,10 +10,8 @@ is simply started again.
 2. At its end, `Check.verdict` has the script repeat those steps. The script repeats the whole run if
    that was as short, or if the steps lack a metric and the run took at most a minute.
 3. `sim_core/runs/same_run.py` compares the numbers, without a tolerance.
-4. A class may have its *own way* to run, a method such as `run()`, while quorumlab calls `step()`. After
-   a short run that method is tried too, because it may do more than call `step()`.
-5. A run with `collect.reporters` is also repeated with and without them (`reporters.py`).
-6. If the numbers differ, the script runs once more, to name the lines that make a generator without a seed
+4. A run with `collect.reporters` is also repeated with and without them (`reporters.py`).
+5. If the numbers differ, the script runs once more, to name the lines that make a generator without a seed
    (`model_process/trials/unseeded.py`).
 
 There are three verdicts. The run is `reproducible`, or it is not and gets a warning such as "Two runs
@@ -37,13 +35,13 @@ from typing import Any
 from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.model_interface.details import Details
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.runs.same_run import LENGTH, RunContent, compare_contents
 from quorumlab.sim_core.text.causes import last_printed_error
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Binding
-from quorumlab.sim_core.user_models.binding_words import own_way_advice
+from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
@@ -67,9 +65,6 @@ UNCHECKED = Doubt(
     "The seed is unchecked, because the part of a run that was repeated has no value of {subjects}",
     advice="To repeat a whole run: quorumlab replay RUN",
 )
-# A model's own way may take this many times as long as its run, and at least this long.
-OWN_WAY_TIMES = 20
-OWN_WAY_SECONDS = 0.5
 
 STEP = "the step"
 """Key of a step's number among its metrics."""
@@ -107,8 +102,6 @@ class Check:
     def verdict(self, done: Response, ask: Ask, *, may_run_more: bool) -> Details:
         """Return the run's details about the check, given its last response."""
         seconds = time.monotonic() - self._began
-        # The model's own way to run would not make the intervention.
-        has_time = self._is_whole and may_run_more and self._change_step is None
         if seconds <= WHOLE_SECONDS and not self._is_resumed:
             self._is_whole |= not _defined(done["metrics"]) <= _defined(*self.steps)
         may_search = may_run_more and (seconds <= WHOLE_SECONDS or bool(self.steps))
@@ -117,14 +110,6 @@ class Check:
         has_seed = self._binding.seed_parameter or self._binding.further_seeds
         if self._binding.kind == "command" and not has_seed:
             details["gets_no_seed"] = True
-        if self._binding.own_way and has_time and details.get("reproducible") is not False:
-            limit = min(max(OWN_WAY_SECONDS, OWN_WAY_TIMES * seconds), REPEATED_SECONDS)
-            warning = self._by_own_way(done, ask, limit)
-            details["own_way"] = "doubted" if warning else "agrees"
-            details["warnings"] = [
-                *details.get("warnings", ()),
-                *([warning.to_json()] if warning else ()),
-            ]
         may_compare = may_run_more and details.get("reproducible") is not False
         if self._settings.collect.reporters is not None and may_compare:
             warnings = [each.to_json() for each in self._by_reporters(ask, seconds)]
@@ -166,7 +151,7 @@ class Check:
             advice += " If a library may remember earlier runs, set isolation=process fresh=true."
         doubt = Doubt(
             "not-reproducible",
-            f"Two runs with the same seed differ in {_in_words(differences, 'and')}",
+            f"Two runs with the same seed differ in {differences_in_words(differences, 'and')}",
             tuple(differences)[:SHOWN],
             f"{advice} To repeat one by hand: quorumlab replay RUN --script",
         )
@@ -208,6 +193,10 @@ class Check:
         request = prepared_request(settings, self._replicate, loaded)
         request |= {"isolation": "fork", "edits": {}}  # the script makes its own
         steps = settings.simulation.steps if self._is_whole else self.steps[-1][STEP]
+        if (
+            steps == OPEN
+        ):  # the script reports some of its steps, so it needs to know about how many
+            steps = done.get("length", done.get("step", 0)) + 1
         found = Found(list(done["metrics"]), done.get("source"), done.get("mesa_seed"))
         script = script_of(settings, self._replicate, loaded, found, ask, steps=steps)
         return request | {"task": "script", "script": script}
@@ -218,14 +207,14 @@ class Check:
         found = Differences()
         compared = set[str]()
         if self._is_whole:
-            found = _differing(done["metrics"], last["metrics"], done["metrics"])
+            found = differing(done["metrics"], last["metrics"], done["metrics"])
             means = _means(done)
             compared = _defined(done["metrics"], means)
             found = found or {
-                f"the mean of {k}": v for k, v in _differing(means, last["means"], means).items()
+                f"the mean of {k}": v for k, v in differing(means, last["means"], means).items()
             }
             if "length" in done:
-                found |= _differing({LENGTH: done["length"]}, {LENGTH: last["length"]}, [LENGTH])
+                found |= differing({LENGTH: done["length"]}, {LENGTH: last["length"]}, [LENGTH])
         if any(as_doubt(from_stored(w)).code == "collected-otherwise" for w in done["warnings"]):
             return found, compared  # the run has said that its steps are not those of Mesa's table
         own = {each[STEP]: each for each in self.steps}
@@ -236,59 +225,14 @@ class Check:
                 continue  # that row of Mesa's table is from between the change and its step
             ours = own.get(number, {})
             before = own.get(number - 1, {})
-            differing = _differing(ours, theirs, ours.keys() & done["metrics"].keys())
+            unequal = differing(ours, theirs, ours.keys() & done["metrics"].keys())
             if self._binding.read_again:  # the script shows Mesa's table, which is a step behind
-                differing = _differing(before, theirs, differing.keys() & before.keys())
-            found = found or {f"{name} in step {number}": pair for name, pair in differing.items()}
+                unequal = differing(before, theirs, unequal.keys() & before.keys())
+            found = found or {f"{name} in step {number}": pair for name, pair in unequal.items()}
             compared |= (
                 _defined(before if self._binding.read_again else ours) & done["metrics"].keys()
             )
         return found, compared
-
-    def _by_own_way(self, done: Response, ask: Ask, seconds: float) -> Doubt | None:
-        """Return a warning, unless the class's own method gives the run's numbers."""
-        settings = self._settings
-        loaded = self._loaded
-        method = self._binding.own_way
-        steps = settings.simulation.steps
-        choice = own_way_advice(settings.program, str(method))
-        is_declared = "steps" not in self._binding.guessed
-        signature = loaded.description["signatures"][str(method)]["of_method"]
-        arguments = dict.fromkeys(_step_counts(signature, is_declared=is_declared), steps)
-        given = ", ".join(f"{name}={steps}" for name in arguments)
-        call = f"{method}({given})"
-        way = {"method": method, "arguments": arguments, "seconds": seconds}
-        way["stop_after"] = (
-            steps if is_declared and self._binding.stop_when == "not running" else None
-        )
-        request = prepared_request(settings, self._replicate, loaded)
-        try:
-            (response,) = ask(request | {"task": "own_way", "own_way": way})
-        except (ModelFailed, RunTimeout) as error:
-            reason = str(error).partition("\n")[0]
-            text = f"The model's own {call} is not used, and a trial call failed: {reason}"
-            return Doubt("own-way-failed", text, (str(method),), choice)
-        if not response["readings"]:
-            text = f"The model's own {call} is not used, and takes too long to try"
-            return Doubt("own-way-too-long", text, (str(method),), choice)
-        ours = done["metrics"]
-        readings = [each for each in response["readings"] if each.keys() & ours.keys()]
-        if not readings:
-            text = f"The model's own {call} is not used, and a trial call gave none of the run's metrics"
-            return Doubt("own-way-failed", text, (str(method),), choice)
-        differences = min(
-            (_differing(each, ours, each.keys() & ours.keys()) for each in readings),
-            key=len,
-        )
-        if not differences:
-            return None
-        return Doubt(
-            "own-way-differs",
-            f"The model's own {call} gives {_in_words(differences, 'where the run has')}. The results "
-            f"are those of {done['length']:,} x step()",
-            (str(method),),
-            choice,
-        )
 
 
 def _defined(*readings: Values) -> set[str]:
@@ -342,15 +286,7 @@ def seed_advice(binding: Binding) -> str:
     return "Name the model's seed parameter with seed_parameter=NAME, or add a seed parameter to the model."
 
 
-def _step_counts(signature: Values, *, is_declared: bool) -> list[str]:
-    """Return the one parameter of a method such as `run(days)` that takes the number of steps."""
-    defaults = signature["parameters"] if is_declared else {}
-    counts = [name for name, value in defaults.items() if type(value) is int and value > 1]
-    names = signature["needed"] or [name for name in counts if not LIKE_A_SEED.fullmatch(name)]
-    return names if len(names) == 1 else []
-
-
-def _differing(one: Values, other: Values, names: Collection[str]) -> Differences:
+def differing(one: Values, other: Values, names: Collection[str]) -> Differences:
     """Return both values of each named metric of `one` that is not exactly the same in `other`."""
     first = {name: value for name, value in one.items() if name in names}
     second = {name: other[name] for name in first if name in other}
@@ -358,10 +294,10 @@ def _differing(one: Values, other: Values, names: Collection[str]) -> Difference
     return {each.name: (each.old, each.new) for each in found.differences}
 
 
-def _in_words(differences: Differences, between: str) -> str:
+def differences_in_words(differences: Differences, between: str) -> str:
     """Name the first differences, with as many digits as show them.
 
-    >>> _in_words({"wait": (0.5, 51.53), "busy": (0.1234561, 0.1234569)}, "and")
+    >>> differences_in_words({"wait": (0.5, 51.53), "busy": (0.1234561, 0.1234569)}, "and")
     'wait (0.5 and 51.53), busy (0.1234561 and 0.1234569)'
     """
     parts = []

@@ -111,6 +111,19 @@ def with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> d
     return with_values(parameters, first)
 
 
+def telling(what: str) -> Callable[[], None]:
+    """Return a function to call while a trial waits. It says once what takes so long."""
+    due = time.monotonic() + QUIET_SECONDS
+
+    def poll() -> None:
+        nonlocal due
+        if time.monotonic() > due:
+            due = float("inf")
+            note_early(what)
+
+    return poll
+
+
 def _try_out(
     settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
 ) -> FirstLook:

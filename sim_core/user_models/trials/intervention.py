@@ -56,13 +56,6 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
             f"quorumlab does not step {name}, so it cannot change the model during a run. {advice}",
             key=SECTION,
         )
-    step = settings.intervention[STEP]
-    steps = settings.simulation.steps
-    if "steps" in binding.guessed and isinstance(step, int) and step >= steps:
-        raise ConfigurationError(
-            f"intervention.step={step}, but runs end after {steps} steps, the default. Set simulation.steps",
-            subjects=("intervention.step",),
-        )
 
 
 def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:

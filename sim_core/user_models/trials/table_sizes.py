@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
 from quorumlab.sim_core.user_models.model_process.protocol import LAST_ONLY, MAX_TABLE_BYTES
@@ -43,7 +44,9 @@ class ExternalRecording(Recording):
             return None
         if not sample["records"]:
             return None
-        times = settings.simulation.steps / max(1, sample["length"])
+        is_open = settings.simulation.steps == OPEN
+        steps = _length_of_trial(settings, poll) if is_open else settings.simulation.steps
+        times = steps / max(1, sample["length"])
         n_collections = 1 + times * min(sample["collections"], sample["length"])
         sizes = np.zeros(3)
         sent = 0.0
@@ -67,6 +70,15 @@ class ExternalRecording(Recording):
         return TableSizes(
             kept, whole, least, sent / MAX_TABLE_BYTES, tuple(shortened), bool(every), may_end
         )
+
+
+def _length_of_trial(settings: ExternalSettings, poll: Callable[[], None]) -> int:
+    """Return the steps of an open run, or those of a bounded trial if it takes more."""
+    try:
+        found = first_steps("end", settings, loaded_model_of(settings), poll)["found"]
+    except ModelFailed:  # if the runs fail too, they say so
+        return 1
+    return int(found["length"])
 
 
 def _bytes_of(encoded: Mapping[str, Any]) -> tuple[float, float, float]:

@@ -322,7 +322,8 @@ class AgentPy(Function):
 
     def make(self, given: Values, request: Request, make: Make = make_object) -> Any:
         """Make the model. Unless it has a `run()` of its own, it gets the number of steps."""
-        steps = {} if request["binding"]["method"] else {"steps": request["steps"]}
+        has_steps = not (request["binding"]["method"] or request.get("is_open"))
+        steps = {"steps": request["steps"]} if has_steps else {}
         return make(self.factory, {**steps, **converted(given, EMPTY)})
 
     def start(self, given: Values, request: Request) -> Stepper | Finished:

@@ -37,7 +37,7 @@ from typing import Any
 
 from ..hooks import is_from
 from ..messages import Request
-from ..protocol import NeedsWrapper, Values, doubt
+from ..protocol import NeedsWrapper, Unusable, Values, doubt
 from ..reading.agent_tables import Block, Members, final_agents, tables_within_limit
 from ..reading.attributes import (
     agents_in_arrays,
@@ -57,7 +57,14 @@ from ..reading.mesa_names import expect_records
 from ..reading.recorders import expect_all_read, recorded, recorded_tables, recorder_of, skips_steps
 from ..reading.report import Report, summarise
 from .reporters import Reporters
-from .stopping import is_boolean, wants_to_go_on, warn_of_ignored_end
+from .stopping import (
+    flags_of,
+    has_run_out,
+    is_boolean,
+    question_about_end,
+    raised_flag,
+    wants_to_go_on,
+)
 
 ONLY_AGENTS = doubt(
     "only-agents",
@@ -85,6 +92,10 @@ class Stepper:
     """Whether the attributes that stand in for metrics include dictionaries. Up to 0.5.0, they did not."""
     falls_back = False
     """Whether the model reports nothing, so that its attributes are read."""
+    follows_flags = False
+    """Whether a flag such as `done` ends the run, because the user has named neither steps nor a flag."""
+    began_at_zero = True
+    """Whether `running` was the number 0 before the first step."""
     changed: list[str] | None = None
     """What the run's intervention has changed, once it has been made."""
 
@@ -104,6 +115,8 @@ class Stepper:
         self.stop_when = binding["stop_when"]
         self.read_again = binding["read_again"]
         self.looks_for_end = "stop_when" in binding["guessed"]
+        self.follows_flags = self.looks_for_end and binding["max_steps"] is not None
+        self.began_at_zero = self.looks_for_end and has_run_out(model)
         self.source = "attributes"
         """Where the metrics of the last step came from."""
         held = [*getattr(model, "__dict__", {}).values(), simulator]
@@ -134,7 +147,25 @@ class Stepper:
     @property
     def running(self) -> bool:
         """Whether the model wants to go on."""
-        return wants_to_go_on(self.model, self.stop_when)
+        if self.follows_flags and raised_flag(self.model):
+            return False
+        return wants_to_go_on(self.model, self.stop_when, self.signals)
+
+    @property
+    def flag(self) -> str | None:
+        """The flag that has ended the run, or else one that could."""
+        if not self.follows_flags:
+            return None
+        return raised_flag(self.model) or next(iter(flags_of(self.model)), None)
+
+    def question(self) -> str | None:
+        """Return what the user must answer before the model takes another step."""
+        return question_about_end(
+            self.model,
+            self.signals,
+            began_at_zero=self.began_at_zero,
+            has_steps=not self.follows_flags,
+        )
 
     def would_go_on(self, horizon: int) -> bool:
         """Return whether the run has ended only because it has reached the horizon."""
@@ -155,8 +186,8 @@ class Stepper:
 
     def own_step(self) -> Values:
         """Take one step and return what the model reports itself."""
-        if self.looks_for_end:
-            warn_of_ignored_end(self.model, self.signals, self.report)
+        if self.looks_for_end and (question := self.question()):
+            raise Unusable(question)
         if not self.length and self.every and self.attributes:
             initial = members_now(self.model, self.attributes)
             if self.reads_arrays:

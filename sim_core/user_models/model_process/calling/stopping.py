@@ -1,31 +1,30 @@
 """Decide whether a stepped model has ended its run.
 
 Models say so in many ways: with `running`, with a flag such as `done`, or with what `step()`
-returns. The same names may also mean something else, as `running` may count busy machines. So a run
-follows only the `stop_when` of its binding, such as `not running`, `done` or `never`. If that was
-guessed and the model shows another sign of its end, the run goes on, and a warning names the
-setting to use.
+returns. The same names may also mean something else, as `running` may count busy machines. A run
+follows the `stop_when` that the user has set. Without that setting:
+
+- A boolean `running` ends the run, as it does in Mesa.
+- One of `END_FLAGS` ends a run for which the user has given no steps, since nothing else would.
+- Any other sign of an end contradicts the steps that the user has asked for. Stopping and going on
+  could both be wrong, so the run fails with a question (`question_about_end`).
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from numbers import Real
 from typing import Any
 
-from ..protocol import doubt
+from ..protocol import END_FLAGS, RETURNED
 from ..reading.attributes import named_attributes, optional
-from ..reading.report import Report
-
-NO_FLAG = doubt(
-    "running-not-boolean",
-    "`running` is not a boolean, so runs went on after it had become 0",
-    advice="If that means the end, set stop_when='not running', and otherwise stop_when=never.",
-)
-END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
 
 
-def wants_to_go_on(model: Any, stop_when: str | None) -> bool:
-    """Return whether a model is to take another step, by the `stop_when` of its binding."""
+def wants_to_go_on(model: Any, stop_when: str | None, signals: Sequence[bool]) -> bool:
+    """Return whether a model is to take another step, by the `stop_when` of its binding.
+
+    `signals` are the different truth values that `step()` has returned, in order.
+    """
     if stop_when == "not running":
         return bool(optional(model, "running", True))
     if stop_when is None:  # the trial has seen no flag, but the model may set one at its end
@@ -34,45 +33,68 @@ def wants_to_go_on(model: Any, stop_when: str | None) -> bool:
     if stop_when == "never":
         return True
     negation, _, name = stop_when.rpartition(" ")
+    if name == RETURNED:
+        return (not negation) not in signals
     is_set = bool(named_attributes(model, [name], "stop_when")[name])
     return is_set if negation else not is_set
 
 
-def warn_of_ignored_end(model: Any, signals: list[bool], report: Report) -> None:
-    """Warn if the model shows a sign of its end that the binding does not follow.
+def flags_of(model: Any) -> dict[str, bool]:
+    """Return those of `END_FLAGS` that are booleans of the model."""
+    flags = {}
+    for name in END_FLAGS:
+        value = _peek(model, name)
+        if value is not None and is_boolean(value):
+            flags[name] = bool(value)
+    return flags
 
-    `signals` are the different truth values that `step()` has returned, in order.
+
+def raised_flag(model: Any) -> str | None:
+    """Return the first of the model's flags that is true."""
+    return next((name for name, is_set in flags_of(model).items() if is_set), None)
+
+
+def has_run_out(model: Any) -> bool:
+    """Return whether `running` is the number 0."""
+    value = _peek(model, "running")
+    return value is not None and isinstance(value, Real) and not value
+
+
+def question_about_end(
+    model: Any, signals: Sequence[bool], *, began_at_zero: bool, has_steps: bool
+) -> str | None:
+    """Return what to ask before another step, if the model shows a sign of its end.
+
+    A `running` that `began_at_zero` counts something, and is no such sign.
     """
+    if flag := raised_flag(model):
+        return ask(f"`{flag}` is true", flag, has_steps=has_steps)
+    if not began_at_zero and has_run_out(model):
+        return ask("`running` has become 0", "not running", has_steps=has_steps)
     if len(signals) > 1:
-        report.warn(
-            doubt(
-                "steps-after-signal",
-                "The model took steps after step() had returned {subject}",
-                [str(signals[1])],
-                "If that means the end, name an attribute that says so: stop_when=NAME. "
-                "Otherwise set stop_when=never.",
-            )
-        )
-    for name in ("running", *END_FLAGS):
-        try:
-            value = getattr(model, name, None)
-        except Exception:  # noqa: BLE001 - a property that the model never asks in this state
-            value = None
-        if value is None:
-            continue
-        if name == "running" and isinstance(value, Real) and not value:
-            report.warn(NO_FLAG)
-        elif name != "running" and is_boolean(value) and value:
-            report.warn(
-                doubt(
-                    "steps-after-flag",
-                    "The model took steps after `{subject}` was true",
-                    [name],
-                    f"If that means the end, set stop_when={name}, and otherwise stop_when=never.",
-                )
-            )
+        setting = RETURNED if signals[1] else f"not {RETURNED}"
+        return ask(f"step() has returned {signals[1]}", setting, has_steps=has_steps)
+    return None
+
+
+def ask(sign: str, stop_when: str, *, has_steps: bool) -> str:
+    """Return the question whether a sign means the end.
+
+    >>> ask("`done` is true", "done", has_steps=True)
+    '`done` is true, which may be the end of the run. To stop there, set stop_when=done. To go on, set stop_when=never'
+    """
+    setting = f"'stop_when={stop_when}'" if " " in stop_when else f"stop_when={stop_when}"
+    going_on = "stop_when=never" if has_steps else "stop_when=never simulation.steps=N"
+    return f"{sign}, which may be the end of the run. To stop there, set {setting}. To go on, set {going_on}"
 
 
 def is_boolean(value: Any) -> bool:
     """Return whether a value is a boolean of Python or NumPy."""
     return type(value).__name__ in ("bool", "bool_")
+
+
+def _peek(model: Any, name: str) -> Any:
+    try:
+        return getattr(model, name, None)
+    except Exception:  # noqa: BLE001 - a property that the model never asks in this state
+        return None

@@ -6,53 +6,50 @@ from contextlib import suppress
 from typing import Any
 
 from ..calling.stepping import Stepper
-from ..messages import Response
 from ..protocol import Values
 from ..reading.report import Report
-from ..system.processes import alarm
+from .effort import MAX_STEPS, counting_calls
 
 
-class _TooLong(BaseException):
+class _Enough(BaseException):
     """No `except Exception` of the model catches it."""
 
 
-def run_own_way(stepper: Stepper, way: Values) -> Response:
-    """Return the `readings` of the model afterwards, of which there are none if it takes too long.
+def run_own_way(stepper: Stepper, way: Values) -> Values:
+    """Return the `readings` of the model afterwards, the `length` in steps, and whether the call `is_whole`.
 
-    `way` has the `method`, its `arguments`, the `seconds` that it may take, and the number of steps
-    after which `running` is set to false, `stop_after`.
+    `way` has the `method`, its `arguments`, and the number of steps after which `running` is set to
+    false, `stop_after`. A method that takes more steps than a trial may is stopped between two of them.
     """
-
-    def give_up(*_: object) -> None:
-        raise _TooLong
-
-    if way["stop_after"] is not None:
-        _stop_after(stepper.model, way["stop_after"])
-    try:
-        with alarm(way["seconds"], give_up):
-            returned = getattr(stepper.model, way["method"])(**way["arguments"])
-    except _TooLong:
-        return {"readings": []}
-    own = Report().flatten(returned, has_series=True)
-    readings = stepper.readings()
-    if stepper.reporters and not any(readings):
-        # Only as a last resort, because a reporter that remembers earlier steps has seen none here.
-        stepper.reporters.call(stepper.model)
-        readings = [stepper.reporters.added_to({}, stepper.report)]
-    return {"readings": [{**each, **own} for each in readings]}
-
-
-def _stop_after(model: Any, n_steps: int) -> None:
+    model = stepper.model
     step = model.step
-    taken = list[None]()
+    length = 0
 
     def counted(*arguments: Any, **keywords: Any) -> Any:
+        nonlocal length
+        if length >= MAX_STEPS or is_spent():
+            raise _Enough
         returned = step(*arguments, **keywords)
-        taken.append(None)
-        if len(taken) == n_steps:
+        length += 1
+        if length == way["stop_after"]:
             with suppress(AttributeError):  # a property
                 model.running = False
         return returned
 
-    with suppress(AttributeError):  # it has slots
+    try:
         model.step = counted
+    except AttributeError:  # it has slots, so its steps cannot be counted
+        return {"readings": [], "length": 0, "is_whole": False}
+    own = Values()
+    is_whole = False
+    with suppress(_Enough), counting_calls() as is_spent:
+        returned = getattr(model, way["method"])(**way["arguments"])
+        own = Report().flatten(returned, has_series=True)
+        is_whole = True
+    readings = stepper.readings()
+    if stepper.reporters and not any(readings):
+        # Only as a last resort, because a reporter that remembers earlier steps has seen none here.
+        stepper.reporters.call(model)
+        readings = [stepper.reporters.added_to({}, stepper.report)]
+    readings = [{**each, **own} for each in readings]
+    return {"readings": readings, "length": length, "is_whole": is_whole}

@@ -51,6 +51,7 @@ def try_out(stepper: Stepper, horizon: int) -> Values:
     """Take the first steps, and return the fields of quorumlab's `FirstLook`."""
     running = _kind_of_running(stepper.model)
     stepper.reads_dictionaries = True
+    stepper.looks_for_end = False
     orders = [_Order(each) for each in stepper.find_collectors()]
     for order in orders:
         order.watch(orders)

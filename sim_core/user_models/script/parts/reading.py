@@ -127,6 +127,18 @@ def named_parts(result: Any, names: list[str]) -> dict[str, Any]:
     return dict(zip(names, result if has_parts else [result]))
 
 
+def has_flag(model: Any, names: Any) -> bool:
+    """Return whether one of these attributes is the boolean True."""
+    for name in names:
+        try:
+            value = getattr(model, name, None)
+        except Exception:  # a property that has no value in this state
+            value = None
+        if type(value).__name__ in ("bool", "bool_") and value:
+            return True
+    return False
+
+
 def attributes(model: Any, names: list[str]) -> dict[str, Any]:
     """Return attributes by their dotted names. Methods are called."""
     values = {name: attribute(model, name.split(".")) for name in names}
