@@ -62,6 +62,7 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import expect_unix
+from quorumlab.tasks.execution.single_runs import first_runs_of, has_run_once, may_run_once
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.mlflow.client import tracking_address
@@ -154,6 +155,8 @@ def _has_all_results(named: NamedPlan) -> bool:
     if use.existing.state not in ENDED and method_of(named.config).traits.is_adaptive:
         return False  # the method may ask for a further round
     with opened(named.config.workspace) as (_, ledger):
+        if may_run_once(named.config, plan) and has_run_once(ledger, use.existing):
+            plan = first_runs_of(plan)
         if count_runs(ledger, plan.name, HAS_RESULT) < (plan.n_in_all or len(plan.runs)):
             return False
         if runs_with_lost_tables(ledger, plan.name):

@@ -134,6 +134,10 @@ def write_plan(
     """
     now = time.time()
     config = session.config
+    if existing is not None and not existing.config["experiment"].get("has_default_replicates"):
+        # Replicates that were stated once stay, even if they turn out to be copies.
+        section = config.experiment.model_copy(update={"has_default_replicates": False})
+        config = config.model_copy(update={"experiment": section})
     points = [
         dict(
             point.model_dump(mode="json", exclude={"settings"}),

@@ -17,6 +17,7 @@ long the runs turn out to take. Runs can also join the schedule late, for three 
 hand runs back. A run may have to wait until a shared warm-up has been simulated and checked. And
 another command may abandon runs that its experiment shares with this experiment.
 
+A model that draws no random numbers may need only its first replicate (`execution.single_runs`).
 A round ends early if its first runs all fail with the same error (`execution.early_failure`).
 """
 
@@ -59,6 +60,7 @@ from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.room import Room
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule, has_warm_ups
+from quorumlab.tasks.execution.single_runs import RUNS_ONCE, FirstRuns, first_runs_of
 from quorumlab.tasks.execution.stored_progress import announce_round
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.profilers import with_profiler
@@ -107,7 +109,9 @@ def simulate(
         )
         deliver_pending(session.ledger, session.name, delivery, is_last=False)
         for round_plan in rounds(session, plan, lambda: sum(executed)):
-            stored = announce_round(session, round_plan)
+            first_runs = FirstRuns(session, round_plan)
+            is_once = first_runs.drop_copies()
+            stored = announce_round(session, first_runs_of(round_plan) if is_once else round_plan)
             is_seed_checked = is_seed_checked or stored.has_checked_seed
             if missing := stored.missing:
                 points: list[Sequence[RunSpec]] = list(missing.by_point)
@@ -129,11 +133,16 @@ def simulate(
                         points,
                         stored.resumed_steps,
                         EarlyFailure(points) if may_give_up else None,
+                        first_runs,
                         checks_seed=SeedCheck.of(first.model).checks_seed and not is_seed_checked,
                         steps_outside=round_plan.steps_outside,
                     )
                 is_seed_checked = True
                 executed.append(len(missing))
+                is_once = first_runs.drop_copies()
+            if is_once:
+                session.note(RUNS_ONCE)
+                session.telemetry.planned(len(round_plan.labels))
         if dispatcher is not None and (summary := dispatcher.fork_sharing.summary()):
             session.note(summary)
         if delivery.record.pending_runs():
@@ -205,6 +214,7 @@ class _Dispatcher:
         points: Sequence[Sequence[RunSpec]],
         resumed_steps: Mapping[str, int],
         early_failure: EarlyFailure | None,
+        first_runs: FirstRuns,
         *,
         checks_seed: bool,
         steps_outside: tuple[int, int],
@@ -215,6 +225,7 @@ class _Dispatcher:
             points: The runs to execute, grouped by point.
             resumed_steps: The step from which each run can resume, by run key.
             early_failure: Ends the round early if its first runs all fail. None disables this.
+            first_runs: Holds back the later replicates while they may be copies.
             checks_seed: Whether to repeat one run, to check that the seed determines the results.
             steps_outside: The number of steps in the rounds before and after this round.
         """
@@ -229,7 +240,7 @@ class _Dispatcher:
             followers = self._followers
             followers.begin_round(warm_ups)
         waiting = Schedule(
-            points,
+            first_runs.hold_later(points),
             _n_workers(executor.max_in_flight),
             checks_seed=checks_seed,
             needs=self._needs,
@@ -256,7 +267,7 @@ class _Dispatcher:
             context.warm_ups = warm_ups
             context.followers = followers
             total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)
-            self._dispatch(waiting, (steps_outside[0], total), context, early_failure)
+            self._dispatch(waiting, (steps_outside[0], total), context, early_failure, first_runs)
         self._queue = writer.counts
 
     def _dispatch(
@@ -265,6 +276,7 @@ class _Dispatcher:
         progress: tuple[int, int],
         context: BatchContext,
         early_failure: EarlyFailure | None,
+        first_runs: FirstRuns,
     ) -> None:
         executor = self._executor
         orchestrator = self._orchestrator
@@ -278,8 +290,12 @@ class _Dispatcher:
             batch_runs=waiting.most_runs,
         )
         context.unfinished.show(self._activity(context))
+
+        def has_work() -> bool:
+            return any((waiting, running, context.shared, context.returned, waiting.holds_runs))
+
         try:
-            while waiting or running or context.shared or context.returned or waiting.holds_runs:
+            while has_work():
                 waiting.take_back(
                     [context.returned.popleft() for _ in range(len(context.returned))]
                 )
@@ -316,6 +332,8 @@ class _Dispatcher:
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session)
+                    if done:
+                        first_runs.review(waiting, failed=context.errors, is_idle=False)
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)
@@ -329,6 +347,8 @@ class _Dispatcher:
                 self._session.listener.provisional(self._provisional_table)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
+                if not has_work():
+                    first_runs.review(waiting, is_idle=True)
         finally:
             self._adjustments += adaptation.report
             context.stopping.set()

@@ -1,7 +1,8 @@
 """Find out whether results depend on chance, which decides how a constant is interpreted.
 
-Identical replicates do not prove that a model is exact, since it may have ignored its seed. So the
-model must be declared to use no randomness, and its runs must not contradict that.
+Identical replicates do not prove that a model is exact, since it may have ignored its seed, or missed a
+rare event. So the model must be declared to use no randomness, or the first run of each point must have
+shown that it draws no random number. In both cases, the runs must not contradict that.
 `comparison/column.py` explains the consequences for verdicts.
 
 This is decided when results are read, because it depends on the experiment's settings, and experiments
@@ -40,12 +41,21 @@ def replicates_differ(records: Sequence[RunRecord]) -> bool:
 
 
 def uses_no_randomness(records: Sequence[RunRecord]) -> bool:
-    """Return whether the model is declared to use no randomness, and its replicates agree."""
-    if records and all(record.is_deterministic for record in records):
+    """Return whether the model is known to use no randomness, and its replicates agree."""
+    if records and (all(record.is_deterministic for record in records) or _draw_nothing(records)):
         return not replicates_differ(records)
     n_finished = sum(record.state == State.FINISHED for record in records)
     return (
         any(record.details.get("uses_no_randomness") for record in records)
         and n_finished > len({record.label for record in records})
         and not replicates_differ(records)
+    )
+
+
+def _draw_nothing(records: Sequence[RunRecord]) -> bool:
+    """Return whether each point has a run that has drawn no random number, and no uncertain input."""
+    cleared = {record.label for record in records if record.details.get("draws_nothing")}
+    return bool(cleared) and all(
+        record.label in cleared and not record.drawn and record.details.get("reproducible", True)
+        for record in records
     )

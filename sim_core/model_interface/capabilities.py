@@ -200,6 +200,10 @@ class SeedCheck(Capability):
     usual_seed_advice: ClassVar[str] = "check that it uses the seed"
     """What to do if replicates are identical, unless a run has its own `seed_advice`."""
 
+    def may_draw_nothing(self, settings: Any) -> bool:
+        """Return whether a point's first replicate may report, as `draws_nothing`, that it speaks for all."""
+        return False
+
 
 class Rehearsing(Capability):
     """The model executes runs of its own in a dry run, to say more than `Model.notes_on` can."""

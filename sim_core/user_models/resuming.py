@@ -74,6 +74,8 @@ class Saved:
     """Whether other runs may start from this checkpoint; see `SharedWarmUp.may_branch`."""
     is_borrowed: bool = False
     """Whether this checkpoint is the warm-up of another run."""
+    draws_nothing: bool = False
+    """Whether the run has drawn no random number so far (`model_process/draws.py`)."""
 
     @classmethod
     def of(cls, arrays: Arrays) -> Saved:

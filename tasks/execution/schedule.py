@@ -6,8 +6,8 @@ advance, and differs between points. The schedule therefore measures the duratio
 forms each batch only when the batch can be submitted:
 
 1. Points that have not been tried come first, with one replicate each.
-2. Points with long runs come next, so that no long run starts last. Points with runs of similar
-   duration take turns.
+2. The other runs follow replicate by replicate, so that a user who stops early has every point.
+   Within a replicate, the long runs come first.
 3. The estimated duration of the remaining runs is divided by the number of workers. Half of that
    time is the target duration of the next batch, but the target is always between `MIN_SECONDS` and
    `MAX_SECONDS`. Batches thus shrink towards the end, and all workers finish at about the same
@@ -76,6 +76,7 @@ GOOD_TOGETHER = 25
 MAX_TOGETHER = 100
 """Beyond this group size, simulating replicates together saves no further time."""
 
+Rank = tuple[bool, int, bool, int, int]
 Unit = list[RunSpec]
 """Runs that benefit from being in the same batch."""
 
@@ -130,14 +131,14 @@ class _Point:
         return (self.step_seconds or 0.0) * self.units[0][0].steps
 
     @property
-    def rank(self) -> tuple[bool, int, int, int]:
+    def rank(self) -> Rank:
         """The point's sort key in the schedule.
 
-        Untried points come first, together with points whose warm-ups other runs are waiting for.
-        Points with long runs come next. The remaining points take turns.
+        Untried points come first, and then the lowest replicate. Within a replicate, the runs whose
+        warm-ups other runs are waiting for come first, and then the long runs.
         """
         length = int(self.run_seconds / LONG_SECONDS).bit_length()
-        return self.n_taken > 0 and not self.leads, -length, self.n_taken, self.index
+        return self.n_taken > 0, self.units[0][0].replicate, not self.leads, -length, self.index
 
 
 class Schedule:
@@ -167,7 +168,7 @@ class Schedule:
         self._needs = needs or Needs()
         self._unit_runs = _unit_runs(points, n_workers)
         self._points: dict[str, _Point] = {}
-        self._ranks = defaultdict[RunKind, list[tuple[tuple[bool, int, int, int], str]]](list)
+        self._ranks = defaultdict[RunKind, list[tuple[Rank, str]]](list)
         """A heap of points for each kind of run. `_first_point` discards outdated entries."""
         self._n_runs = 0
         self._n_batches = 0
@@ -182,16 +183,7 @@ class Schedule:
         self._checks_next_batch = checks_seed and followers is not None
         self._held: dict[str, list[list[RunSpec]]] = {}
         """The waves of runs that are waiting for a leader, by the leader's run key."""
-        if followers is not None:
-            groups = prefix_groups(list(chain.from_iterable(points)))
-            followers.note_groups(groups)
-            for group in with_witness(groups):
-                self._add_waves(waves(group))
-        elif may_share_steps([runs[0] for runs in points]):
-            self.add(chain.from_iterable(points))
-        else:
-            for runs in points:
-                self._add_point(runs)
+        self.add_points(points)
         units = (unit for point in self._points.values() for unit in point.units)
         largest = max(map(len, units), default=1)
         self.most_runs = max(largest, MAX_RUNS if self._unit_runs == 1 else self._unit_runs)
@@ -201,6 +193,19 @@ class Schedule:
 
     def __len__(self) -> int:
         return self._n_runs
+
+    def add_points(self, points: Sequence[Sequence[RunSpec]]) -> None:
+        """Add runs that are grouped by point. A point that is known must have had only one unit."""
+        if self._followers is not None:
+            groups = prefix_groups(list(chain.from_iterable(points)))
+            self._followers.note_groups(groups)
+            for group in groups if self._points else with_witness(groups):
+                self._add_waves(waves(group))
+        elif may_share_steps([runs[0] for runs in points]):
+            self.add(chain.from_iterable(points))
+        else:
+            for runs in points:
+                self._add_point(runs)
 
     def add(self, specs: Iterable[RunSpec]) -> None:
         """Add runs to the schedule. Runs that share steps before an intervention stay together."""
@@ -260,12 +265,13 @@ class Schedule:
                 self._add_waves(later)
 
     def _add_point(self, runs: Sequence[RunSpec]) -> None:
-        """Add all runs of a new point to the schedule."""
+        """Add the runs of a point to the schedule."""
         first = runs[0]
         point = self._point_of(first)
         point.runs = runs
         point.later = range(len(runs))
-        point.n_steps = len(runs) * first.steps
+        point.n_steps += len(runs) * first.steps
+        self._seconds += len(runs) * first.steps * (point.step_seconds or 0.0)
         self._n_runs += len(runs)
         self._fill_next_unit(point)
         heapq.heappush(self._ranks[point.kind], (point.rank, first.point))

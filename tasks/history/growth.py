@@ -44,6 +44,7 @@ from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.tasks.execution.single_runs import has_run_once
 from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
@@ -163,7 +164,11 @@ class Growth:
     def _steering_conflicts(self) -> list[str]:
         """The reasons why the method would not choose the stored runs with the current settings."""
         rules = self._rules
-        before = continuation_of(self._stored[0])
+        stored = self._stored[0]
+        if has_run_once(self._ledger, self._existing):  # any number of replicates extends it
+            section = stored.experiment.model_copy(update={"replicates": 1})
+            stored = stored.model_copy(update={"experiment": section})
+        before = continuation_of(stored)
         return rules.conflicts(before) or rules.conflicts_of_checks(self._checks_fail_other_runs)
 
     def _checks_fail_other_runs(self) -> bool:

@@ -77,7 +77,9 @@ def extended(
     after = grown.experiment
     if before.until is not None and after.until is None:
         raise ConfigurationError(f"{before.name} was run with experiment.until. {INSTEAD}")
-    if after.until is None and not after.seeds and after.replicates < before.replicates:
+    # The default may stand for a single run. Only the ledger knows, so `Growth` checks that case.
+    has_fewer = after.replicates < before.replicates and not before.has_default_replicates
+    if after.until is None and not after.seeds and has_fewer:
         raise ConfigurationError(
             f"{before.name} has {before.replicates} replicates already. Give the new total"
         )

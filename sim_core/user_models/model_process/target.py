@@ -7,6 +7,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from .draws import DrawWatch
 from .late_imports import LateImports
 from .messages import Description, Request, Response
 from .programs import is_script, may_be_started, parts_of
@@ -34,6 +35,7 @@ class Target:
             from .python_script import PythonScript  # other models start sooner without it
 
             self.python = PythonScript(text)
+        self._draws = self.python and DrawWatch()
 
     def move(self, moved: Callable[[str], str]) -> None:
         """Go on in another copy of the project. The model's own code has not been imported yet."""
@@ -102,6 +104,9 @@ class Target:
         if self.python is not None and self.is_python(request):
             if request.get("is_protected"):
                 protect_shared_files()
-            return self.python.execute(request)
+            responses = self.python.execute(request)
+            if self._draws and request["task"] is None:
+                return self._draws.judged(request, responses)
+            return responses
         command, program = self._commands
         return (command if request["binding"]["kind"] == "command" else program).execute(request)

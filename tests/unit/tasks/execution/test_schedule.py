@@ -62,9 +62,9 @@ def test_few_long_runs_are_shared_by_the_workers_and_not_repeated(place):
     assert execute(seconds, 4, n_workers=2).seconds < 1.05 * 4 * sum(seconds) / 2
 
 
-def test_long_runs_start_before_short_ones():
+def test_runs_go_replicate_by_replicate_and_the_long_ones_first():
     done = execute([1.0, 100.0, 10.0], 3, n_workers=1)
-    assert "".join(spec.point for spec in done.specs) == "012" + "11" + "22" + "00"
+    assert "".join(spec.point for spec in done.specs) == "012" + "120" + "120"
 
 
 @pytest.mark.parametrize(("seconds", "n_replicates"), [([0.001] * 2, 10_000), ([0.001] * 2_000, 5)])
