@@ -21,12 +21,14 @@ from collections.abc import Sequence
 
 from quorumlab.flows.job_choice import is_for_slurm
 from quorumlab.flows.lost_tables import runs_with_lost_tables
+from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.releases import is_before_0_8
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Point
@@ -73,6 +75,10 @@ def _repeats_its_oldest_run(ledger: Ledger, stored: Experiment) -> bool:
     oldest = min(rows, key=lambda row: (row.id in damaged, row.id), default=None)
     if oldest is None:
         return True
+    # Other libraries would stop the experiment in any case, so no run is spent to learn that.
+    spec = stored_plan(ledger, stored, [oldest]).runs[-1].spec
+    with planning_cache(None, stored.name):
+        spec.model.check(spec.resolved().config)
     note_early(f"{stored.name} is from an earlier release, so one of its runs is repeated first")
     ((agreement, _, explanation),) = repeat(ledger, stored, [oldest], lambda _: None).runs
     if agreement != Agreement.IDENTICAL:

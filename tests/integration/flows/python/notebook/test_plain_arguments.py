@@ -191,12 +191,3 @@ def test_a_calibration_keeps_its_parameters_fixed(models):
         runs=200,
     )
     assert done.posterior["parameters.x"].median() == pytest.approx(1, abs=0.4)
-
-
-def test_an_experiment_that_had_infinity_as_a_label_makes_way(models, monkeypatch):
-    call = {"model": models.bowl, "parameters": {"x": [1, math.inf]}, "replicates": 1, "name": "e"}
-    with monkeypatch.context() as patch:  # as in 0.5.0
-        patch.setattr("quorumlab.flows.python.plain_parameters._is_scalar", lambda v: v != math.inf)
-        assert list(run(*ONLY_RUNS, **call).means["x"]) == ["1", "inf"]
-    assert list(run(*ONLY_RUNS, **call).means["x"]) == [1, math.inf]
-    assert len(experiments()) == 2

@@ -24,9 +24,7 @@ from tests.integration.sim_core.compat.releases.environment import (
 from tests.integration.sim_core.compat.releases.write_workspaces import (
     CLINIC,
     COMMON,
-    KEY_FILE,
     ORIGIN,
-    WALK,
 )
 from tests.support.commands.inline import call
 from tests.support.commands.projects import write
@@ -118,7 +116,7 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
     [
         ("ab4ed16", "sweep", False),
         ("5c4aa13", "sweep", HAS_THEIR_LIBRARIES),
-        pytest.param("9c10224", "walk", True, marks=in_their_environment),
+        pytest.param("9c10224", "walk", False, marks=in_their_environment),
     ],
 )
 def test_resume_adds_replicates(unpack, commit, name, is_continued):
@@ -183,8 +181,6 @@ def test_replay_agrees_with_the_stored_runs(unpack, archive):
         if "halted" not in name:
             said = old.call("replay", runs[-1]["run_id"])
             assert said.count(runs[-1]["ledger_head"][:12]) == 2
-            assert ("may be wrong" in said) == (name == "clinic")
-            assert ("not affected" in said) == (name in ("shop", "walk"))
 
 
 @pytest.mark.parametrize(
@@ -199,30 +195,15 @@ def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
 
 
 @in_their_environment
-def test_runs_with_twin_streams_say_so_and_are_not_reused(unpack):
+def test_runs_with_twin_streams_have_the_note_and_are_not_reused(unpack):
     old = unpack("9c10224-sqlite")
     before = stored(old, "clinic")
-    assert "the same seed" in old.call("compare", "clinic")
-    assert "the same seed" not in old.call("compare", "sweep")
+    assert "before quorumlab 0.8.0" in old.call("compare", "clinic")
+    assert "before quorumlab 0.8.0" not in old.call("compare", "sweep")
     done = call("run", *CLINIC, *COMMON, "experiment.name=clinic", "tracking=off", columns=400)
     assert "(0 reused)" in done.out, done
     assert stored(old, re.search(r"kept as (\S+)", done.out + done.err)[1]) == before
-    assert "before quorumlab 0.3.0" not in old.call("compare", "clinic")
+    assert "before quorumlab 0.8.0" not in old.call("compare", "clinic")
     assert old.expected["clinic"][0]["metrics"]["wait"] == 0
     assert quorumlab.load("clinic", workspace=old.folder).runs["wait"][0] > 0.15
     assert "starts over" in old.call("resume", "clinic-halted")
-
-
-@in_their_environment
-def test_runs_of_a_model_without_a_seed_are_reused_and_resumed(unpack, monkeypatch):
-    old = unpack("9c10224-sqlite")
-    monkeypatch.setenv("QUORUMLAB_CHECKPOINT_KEY_FILE", str(Path(KEY_FILE).absolute()))
-    done = call("run", *WALK, *COMMON, "experiment.name=walk", "tracking=off", columns=400)
-    assert "(4 reused)" in done.out, done
-    assert "before quorumlab 0.3.0" not in done.out + done.err
-    assert "kept as" not in old.call("resume", "walk-halted")
-    runs = old.expected["walk-halted"]
-    assert stored(old, "walk-halted") == [(r["run_id"], 24, r["ledger_head"]) for r in runs]
-    resumed = summary(old, "walk-halted")  # its checkpoint is read, but is from another folder
-    assert "it holds paths, and the project has moved" in resumed["warnings"][0]
-    assert {run["resumed_from_step"] for run in resumed["runs"]} == {0}

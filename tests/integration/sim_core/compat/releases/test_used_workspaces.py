@@ -32,6 +32,8 @@ N_REPEATED = {
     "c42d908e": 34,
 }
 """By release, the runs to repeat: 20 of the calibration, and all others of its archive."""
+CONTINUED = "c42d908e"
+"""0.8.0, the first release whose experiments with users' models go on."""
 AT_NIGHT = (
     ("0f18191e", "postgresql"),
     ("89b2842d", "postgresql"),
@@ -131,42 +133,37 @@ def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
 
 @in_their_environment
 @of_each_release_on_both
-def test_stored_runs_are_reused_under_a_new_name(used, database):
+def test_only_runs_of_the_built_in_model_are_reused_under_a_new_name(used, database):
     ledger = []
     if database == "postgresql":
         url = json.loads((used.folder / "ledger.json").read_text())["url"]
         ledger = ["ledger=postgresql", f"ledger.url={url}"]
-    for name in sorted(used.expected["ended"].keys() & {"network-12", "fresh", "market"}):
+    for name in sorted(used.expected["ended"].keys() & {"network-12", "market"}):
         (ended,) = used.expected["ended"][name]
         arguments = LAST_COMMANDS[name]._replace(name=f"{name}-again").arguments
-        done = call(*(word for word in arguments if word != "fresh=true"), *ledger, columns=400)
-        assert f"({len(ended['runs']['run_id'])} reused)" in done.out, done
-        assert differences(read(f"{name}-again"), results(ended)) == {}, name
+        done = call(*arguments, *ledger, columns=400)
+        if name == "market":
+            assert "(0 reused)" in done.out, done
+        else:
+            assert f"({len(ended['runs']['run_id'])} reused)" in done.out, done
+            assert differences(read(f"{name}-again"), results(ended)) == {}, name
 
 
 @in_their_environment
-def test_extension_reuses_the_runs_of_a_longer_experiment(used):
-    for name, steps, longer in (("stock-3", 6, "stock-6"), ("diary-3", 6, "diary-6")):
-        (ended,) = used.expected["ended"][longer]
-        said = used.call("resume", name, f"simulation.steps={steps}")
-        assert f"({len(ended['runs']['run_id'])} reused)" in said
-        assert differences(read(name), results(ended)) == {}, name
+@pytest.mark.parametrize("release", ["cb6c1a75", CONTINUED])
+def test_extension_gives_the_numbers_of_a_longer_experiment(used, release):
+    (longer,) = used.expected["ended"]["stock-6"]
+    said = used.call("resume", "stock-3", "simulation.steps=6")
+    assert ("starts over" in said) == (release != CONTINUED)
+    assert read("stock-3")["runs"]["sales"] == longer["runs"]["sales"]
 
 
-@in_their_environment
-@pytest.mark.parametrize("release", ["89b2842d"])
-def test_new_policy_starts_from_the_stored_warm_up(used):
-    said = used.call("run", *LAST_COMMANDS["policies"].arguments[1:], "intervention.price=2,3,4")
-    assert "(4 reused)" in said
-    # Two seeds, with 8 of 12 steps before the change. One run starts at step 0, for the check.
-    assert "16 steps simulated, 8 shared" in said
-
-
-@pytest.mark.parametrize("release", ["89b2842d"])
-def test_experiment_with_unchecked_warm_ups_says_so(used):
-    del used
-    assert any("did not check the warm-ups" in each for each in quorumlab.load("policies").warnings)
-    assert not any("warm-ups" in each for each in quorumlab.load("town").warnings)
+@pytest.mark.parametrize("release", ["953cc4a6", CONTINUED])
+@pytest.mark.usefixtures("used")
+def test_users_model_has_one_note_if_it_is_from_before_0_8(release):
+    notes = [each for each in quorumlab.load("policies").warnings if "upgrade.md" in each]
+    assert len(notes) == (release != CONTINUED)
+    assert not any("upgrade.md" in each for each in quorumlab.load("network-12").warnings)
 
 
 @pytest.mark.parametrize("release", ["0f18191e"])
@@ -198,10 +195,15 @@ def test_finished_calibration_and_search_are_not_simulated_again(used):
 
 @in_their_environment
 @of_each_release_on_both
-def test_interrupted_experiments_go_on_from_their_checkpoints(used):
-    for name in used.expected["resumed"]:
-        used.call("resume", name)
-        assert differences(read(name), results(used.expected["resumed"][name])) == {}, name
+def test_interrupted_experiments_go_on_from_their_checkpoints_or_start_over(used, release):
+    for name, expected in used.expected["resumed"].items():
+        said = used.call("resume", name)
+        if name != "network-halted" and release != CONTINUED:
+            assert "starts over" in said
+            metric = "sales" if name == "stock-halted" else "wealth"
+            assert read(name)["runs"][metric] == within_rounding(expected["runs"][metric])
+            continue
+        assert differences(read(name), results(expected)) == {}, name
         summary = json.loads((used.folder / "experiments" / name / "summary.json").read_text())
         if name == "town-halted":  # the code of its lambda names the folder that it was in
             assert "it holds paths, and the project has moved" in str(summary["warnings"])

@@ -1,0 +1,163 @@
+"""What new and resumed experiments do with the runs that have another stamp."""
+
+import json
+import random
+import re
+import signal
+import sqlite3
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+import pytest
+
+import quorumlab
+from quorumlab.sim_core.user_models import model, request, stamp
+from quorumlab.sim_core.user_models.trials import first_steps
+from tests.support.commands.inline import call, own_environment
+from tests.support.commands.program import Program
+from tests.support.commands.projects import ran, write
+
+WALK = """
+import random
+
+
+class Walk:
+    def __init__(self, seed=0):
+        self.random = random.Random(seed)
+        self.pace = 1
+        self.x = 0.0
+        self.running = True
+
+    def step(self):
+        self.x += self.pace * self.random.random()
+
+    def metrics(self):
+        return {"x": self.x}
+"""
+WORDS = ("--model", "walk.py:Walk", "simulation.steps=8", "checkpoint.every=4", "check_seed=false")
+
+
+@pytest.fixture(autouse=True)
+def _in_project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({"walk.py": WALK})
+    with own_environment():
+        yield
+
+
+@contextmanager
+def another_release(*, has_other_seeds=False):
+    with pytest.MonkeyPatch.context() as patch:
+        other = stamp.STAMP + 1
+        patch.setattr(stamp, "STAMP", other)
+        patch.setattr(model, "STAMP", other)
+        if has_other_seeds:
+            patch.setattr(request, "seed_of", lambda _seed, replicate, _type: replicate)
+        yield
+
+
+def by_hand(n_replicates, n_steps=8):
+    generators = [random.Random(request.seed_of(1, n)) for n in range(n_replicates)]
+    return pytest.approx([sum(each.random() for _ in range(n_steps)) for each in generators])
+
+
+def said(*arguments):
+    done = call(*arguments, columns=400)
+    assert done.code == 0, done
+    return done.out + done.err
+
+
+def results(name):
+    return quorumlab.load(name).runs["x"].tolist()
+
+
+def summary(name):
+    return json.loads(Path("workspace/experiments", name, "summary.json").read_text())
+
+
+def kept(text):
+    return re.search(r"starts over. Its earlier results are kept as (\S+)", text)[1]
+
+
+def test_new_experiment_takes_no_result_and_no_checkpoint():
+    with another_release(has_other_seeds=True):
+        ran(*WORDS, name="old")
+    longer = ran(*WORDS, "simulation.steps=12")
+    assert longer.values("x") == by_hand(2, 12)
+    assert ran(*WORDS).values("x") == by_hand(2)
+    assert "(2 reused)" in ran(*WORDS).said
+
+
+def test_new_policy_takes_no_warm_up():
+    policy = ("-m", *WORDS, "checkpoints=true", "intervention.step=4")
+    with another_release(has_other_seeds=True):
+        ran(*policy, "intervention.pace=2,3")
+    assert ran(*policy, "intervention.pace=0,1").values("x")[2:] == by_hand(2)
+
+
+def test_new_experiment_takes_no_trial(monkeypatch):
+    wrong = first_steps.FirstLook(running="other")
+    with another_release(), monkeypatch.context() as patch:
+        patch.setattr(first_steps, "_try_out", lambda *_: wrong)
+        write({"walk.py": WALK.replace("self.x += ", "self.running = False; self.x += ")})
+        assert ran(*WORDS).values("x") == by_hand(2)
+    assert ran(*WORDS).values("x") == by_hand(2, 1)
+
+
+def test_command_with_the_name_of_an_old_experiment_keeps_it_whole():
+    with another_release(has_other_seeds=True):
+        old = ran(*WORDS, name="e")
+    new = ran(*WORDS, name="e")
+    assert new.values("x") == by_hand(2)
+    assert "quorumlab was upgraded\n" in new.said
+    assert results(kept(new.said)) == old.values("x")
+    assert "ledger verified" in said("verify", kept(new.said))
+
+
+def test_resume_goes_on_if_a_repeated_run_agrees():
+    with another_release():
+        old = ran(*WORDS, name="e")
+    assert "repeated" not in said("resume", "e"), "a finished experiment is only shown"
+    text = said("resume", "e", "experiment.replicates=3")
+    assert "one of its runs is repeated" in text
+    assert "(2 reused)" in text
+    assert results("e") == by_hand(3)
+    assert said("replay", old.keys[0]).count(old.runs[0]["ledger_head"][:12]) == 2
+    assert "(0 reused)" in ran(*WORDS, "experiment.replicates=3").said
+
+
+def test_resume_starts_over_if_the_run_differs():
+    with another_release(has_other_seeds=True):
+        old = ran(*WORDS, name="e")
+    write({"walk.py": "half an edit"})
+    text = said("resume", "e", "experiment.replicates=3")
+    assert results("e") == by_hand(3)
+    assert results(kept(text)) == old.values("x")
+
+
+def test_experiment_from_before_0_8_has_one_note_and_starts_over():
+    with another_release():
+        ran(*WORDS, name="e")
+    assert quorumlab.load("e").warnings == []
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
+        release = "json_set(environment, '$.packages.quorumlab', '0.7.0')"
+        ledger.execute(f"UPDATE experiment SET environment = {release}")
+    (note,) = quorumlab.load("e").warnings
+    assert "docs/guides/upgrade.md" in note
+    text = said("resume", "e", "experiment.replicates=3")
+    assert "(0 reused)" in text
+    assert (results("e"), results(kept(text))) == (by_hand(3), by_hand(2))
+    assert quorumlab.load("e").warnings == []
+
+
+@pytest.mark.parametrize(("fault", "first_step"), [("commit.after", 4), ("commit.begin", 0)])
+def test_experiment_without_a_result_goes_on_only_from_a_checkpoint(fault, first_step):
+    quick = ("executor=inline", "orchestrator=none", "tracking=off", "output.plots=false")
+    own = ("experiment.name=e", "experiment.replicates=1", "ledger.segments_at_once=1")
+    program = Program(Path.cwd(), {"QUORUMLAB_FAULT": f"{fault}:1:kill"})
+    assert program.run("run", *WORDS, *quick, *own).returncode == -signal.SIGKILL
+    with another_release():
+        text = said("resume", "e")
+    assert ("starts over" in text) == (first_step == 0), text
+    assert summary("e")["runs"][0]["resumed_from_step"] == first_step, text
+    assert results("e") == by_hand(1)
