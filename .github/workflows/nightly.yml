@@ -24,7 +24,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # tests run the manuals of earlier releases
+          fetch-depth: 0 # tests run earlier releases
           persist-credentials: false
       - uses: ./.github/actions/prepare
         with:

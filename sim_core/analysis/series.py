@@ -371,16 +371,6 @@ def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str |
     )
 
 
-def over_the_agents(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
-    """Return `cash.max` for `max(cash)`, if that is over agents but could mean over steps."""
-    expression = _of_tables(ledger, records, name)
-    if expression is None:
-        return None
-    from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
-
-    return TableMetrics(ledger.workspace, records).plain_name(expression)
-
-
 def expect_named(
     ledger: Ledger, records: Sequence[RunRecord], names: Iterable[str], key: str = ""
 ) -> None:

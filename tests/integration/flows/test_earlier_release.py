@@ -154,7 +154,8 @@ def test_experiment_from_before_0_8_has_one_note_and_starts_over():
 def test_experiment_without_a_result_goes_on_only_from_a_checkpoint(fault, first_step):
     quick = ("executor=inline", "orchestrator=none", "tracking=off", "output.plots=false")
     own = ("experiment.name=e", "experiment.replicates=1", "ledger.segments_at_once=1")
-    program = Program(Path.cwd(), {"QUORUMLAB_FAULT": f"{fault}:1:kill"})
+    faults = {"QUORUMLAB_FAULT": f"{fault}:1:kill", "QUORUMLAB_FAULT_ONLY_HERE": "1"}
+    program = Program(Path.cwd(), faults)
     assert program.run("run", *WORDS, *quick, *own).returncode == -signal.SIGKILL
     with another_release():
         text = said("resume", "e")
