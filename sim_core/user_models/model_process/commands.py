@@ -99,11 +99,7 @@ class Command:
         }
         direct = library_versions()
         indirect = indirect_versions(direct.keys() & set(copy().get("modules", ())))
-        libraries: Description = {
-            "libraries": {**indirect, **direct},
-            "has_indirect_libraries": bool(indirect),
-        }
-        return {"form": "command", "fields": sorted(names), **libraries}
+        return {"form": "command", "fields": sorted(names), "libraries": {**indirect, **direct}}
 
     def execute(self, request: Request) -> Iterator[Response]:
         """Run the command and yield its metrics.
