@@ -95,7 +95,9 @@ def _try(settings: ExternalSettings, loaded: LoadedModel) -> None:
     elif tries_end:
         may_get_flag = has_flag_word or "running" in description.get("words", ())
         ending = _ending(loaded, request | {"task": "end", "may_get_flag": may_get_flag}, poll)
-        _expect_end(settings, loaded, ending)
+        is_unseen = ending.failure and may_get_flag and not description.get("is_mesa")
+        if not (is_unseen and binding.kind == "steps"):  # the runs will show its flag, or fail
+            _expect_end(settings, loaded, ending)
     if setup:
         raise ConfigurationError(f"{name}: {_about_setup(settings, setup)}")
     if binding.own_way and (doubt := doubt_about_own_way(settings, loaded, request, poll)):
