@@ -27,7 +27,7 @@ import time
 import weakref
 from collections.abc import Callable, Generator, Hashable
 from contextlib import closing
-from functools import cached_property, partial
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ModelFailed
@@ -37,7 +37,6 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.editing import EditedFiles
 from quorumlab.sim_core.user_models.isolation import Isolation, forced_by
-from quorumlab.sim_core.user_models.library_check import LibraryCheck, Numbers
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
@@ -103,7 +102,6 @@ class LoadedModel:
         self.description: Description = {}
         """What the last process has said about the model."""
         self.isolation = Isolation(settings.isolation)
-        self.library_check = LibraryCheck()
         self.last_isolation = ""
         self.shared_fork = SharedFork()
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
@@ -165,18 +163,12 @@ class LoadedModel:
         """
         self.process()
         isolation = self.isolation.choose(request, self.description)
-        is_reference = False
-        if isolation == "reimport":
-            execute = partial(self._send, max_mb=max_mb)
-            is_reference = not self.library_check.allows_sharing(execute)
-            isolation = "process" if is_reference else isolation
-            self.isolation.is_given_up = self.library_check.has_failed
         if self.isolation.is_given_up and self._isolation in (None, "reimport"):
             self._isolation = "process"  # runs may need what the import holds, such as a lock
             self.end_process()
         self.last_isolation = isolation
         responses = self._send(request | {"isolation": isolation}, poll, max_mb)
-        return self._watched(request, responses, is_reference=is_reference)
+        return self._watched(request, responses)
 
     def _send(
         self, request: Request, poll: Callable[[], None], max_mb: float | None
@@ -189,10 +181,8 @@ class LoadedModel:
             self.checkout.save_stamps()
         return process.ask(request | {"edits": {}, "sent_at": time.time()}, poll, max_mb)
 
-    def _watched(
-        self, request: Request, responses: Generator[Response], *, is_reference: bool
-    ) -> Generator[Response]:
-        """Yield the responses, and tell `isolation` and `library_check` how the request has ended."""
+    def _watched(self, request: Request, responses: Generator[Response]) -> Generator[Response]:
+        """Yield the responses, and tell `isolation` how the request has ended."""
         process = self.answering
         is_python = request["binding"]["kind"] not in ("command", "program")
         is_shared = self.last_isolation == "reimport"
@@ -200,21 +190,10 @@ class LoadedModel:
         is_chosen = request["isolation"] or "sharing" in request
         is_default_fork = is_python and not is_chosen and self.last_isolation == "fork"
         is_second_try = self.isolation.begin_request()
-        numbers = Numbers(has_steps=not request.get("resume"))
-        began = time.monotonic()
         try:
             with closing(responses):
                 for response in responses:
                     self.shared_fork.note(response)
-                    if is_shared:
-                        self.library_check.note_shared(response)
-                    elif is_reference:
-                        numbers.add(response)
-                    if is_reference and "done" in response:
-                        seconds = time.monotonic() - began
-                        self.library_check.note_reference(
-                            request, numbers, seconds, self.start_seconds
-                        )
                     yield response
         except ModelFailed:
             if process.has_crashed and is_second_try:

@@ -374,8 +374,6 @@ class ExternalRun(SeparateProcess):
         if "empty_tables" in done:
             details["empty_tables"] = done["empty_tables"]
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
-        if self._loaded.library_check.note is not None:
-            warnings.append(self._loaded.library_check.note)
         if self._loaded.cannot_resume is not None:
             warnings.append(replace(CANNOT_RESUME, subjects=(self._loaded.cannot_resume,)))
             self._warm_up.has_failed(self._loaded.cannot_resume)

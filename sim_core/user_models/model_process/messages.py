@@ -113,7 +113,6 @@ class Response(TypedDict, total=False):
     opened: Values  # the files that it has used, see `opened.report`
     holds_files: bool
     ends_shared_fork: bool
-    library_change: str  # a variable of a library that this run has changed
     cpu_seconds: float
     isolation_seconds: float  # from the request to the call of the model
     repeated_imports: tuple[float, str]  # their seconds, and why runs do not share them

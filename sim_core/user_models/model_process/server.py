@@ -150,11 +150,12 @@ def serve_without_forks(model: Target, requests: IO[bytes], responses: IO[bytes]
                 replace_interpreter(model, requests, responses, UNLOADED)
             ask_new_interpreter(model, request, responses)  # runs may need what the import holds
         elif not request:
-            files = files_being_written()
+            shared = Reimport(model.python) if chosen != "none" and model.python else None
             description = answer(model, request, responses)
-            if chosen != "none" and model.python is not None and "error" not in description:
-                own = cast("Description", description).get("known", {}).get("own", [])
-                shared = Reimport(model.python, own, files)
+            if "error" in description:
+                shared = None
+            elif shared is not None:
+                shared.begin(cast("Description", description).get("known", {}).get("own", []))
                 opened.forget_written(list(opened.written))
             freeze_objects()
             send(responses, description)
@@ -187,8 +188,6 @@ def answer_and_forget(
         finish_and_exit(last, responses, before, is_server=True)
     if request.get("is_protected"):  # only now, since an exit handler may write a file too
         end_protection()
-    if change := shared.library_change():
-        last["library_change"] = change
     opened.forget_written(list(opened.written))
     send(responses, last)
 

@@ -1,7 +1,8 @@
 """Generated models that leave something behind: in their own modules, in the process, or in a library.
 
 With `isolation=reimport`, the next run shares that process. Each run must still give what a new
-interpreter gives. This module needs nothing of POSIX, so it also runs on Windows:
+interpreter gives. So must a run that is extended from a checkpoint, after an earlier step has left
+something (the shape `extended`). This module needs nothing of POSIX, so it also runs on Windows:
 
     python -m tests.support.model_oracle.leftovers COUNT FIRST_SEED
 """
@@ -50,12 +51,25 @@ def remembered(value):
 def square(n):
     return n * n
 
+@functools.cache
+def load_roads():
+    return list(range(100))
+
 def _hidden():
     calls = []
     return lambda: calls.append(1) or len(calls)
 
 hidden = _hidden()
 """
+INSTALLED = {
+    "toolkit.py": LIBRARY,
+    "facade.py": "def number():\n    import toolkit\n    return toolkit.hidden()\n",
+    "single.py": (
+        "import copyreg, itertools\nids = itertools.count()\n"
+        "assert not hasattr(copyreg, '_single')\ncopyreg._single = True\n"
+    ),
+    "ciw.py": "import itertools\nseed = lambda _: None\ndraws = itertools.count().__next__\n",
+}
 # Each has the lines for the model's top level, and lines of a run that set `z`.
 IN_THE_MODEL = {
     "a list": ("MADE = []", "MADE.append(1); z = len(MADE)"),
@@ -114,14 +128,72 @@ IN_A_LIBRARY = {
         "import toolkit; was = toolkit.scale; toolkit.scale = lambda: was() + 1",
         "z = toolkit.scale()",
     ),
+    "a cached list that some points change": (
+        "import toolkit",
+        "del toolkit.load_roads()[: 5 * (size - 1)]; z = len(toolkit.load_roads())",
+    ),
+    "a counter behind another library": ("import facade", "z = facade.number() * (seed != 11)"),
+    "a library that cannot be imported twice": ("", "import single; z = next(single.ids)"),
+    "a library with a seeded generator": ("import ciw", "z = ciw.draws() * (size == 1)"),
+    "a compiled library": (
+        "import ctypes, sys; C = ctypes.CDLL('msvcrt' if sys.platform == 'win32' else None)",
+        "z = C.rand()",
+    ),
+}
+NUMPY = "import numpy as np"
+PANDAS = "import pandas as pd"
+IN_A_KNOWN_LIBRARY = {
     "a patch of Python at one point": (
         "import math",
         "size == 2 and setattr(math, 'floor', math.ceil); z = math.floor(2.5)",
     ),
+    "a patch of Python at the top": (
+        "import math; was = math.floor; math.floor = lambda x: was(x) + 1",
+        "z = math.floor(2.5)",
+    ),
+    "a variable that grows at the top": (
+        "os.environ['SO_FAR'] = os.environ.get('SO_FAR', '') + 'x'",
+        "z = len(os.environ['SO_FAR'])",
+    ),
+    "a setting right after a late import": (
+        "",
+        f"{NUMPY}; size == 2 and np.set_printoptions(precision=2); z = len(str(np.array([1 / 3])))",
+    ),
+    "a patch before a late import": (
+        "import math",
+        "size == 2 and setattr(math, 'pi', 3); import fractions; z = math.pi",
+    ),
+    "an option that changes what pandas computes": (
+        PANDAS,
+        "size == 2 and pd.set_option('future.infer_string', not pd.get_option('future.infer_string')); z = len(str(pd.Series(['a']).dtype))",
+    ),
+    "a method of pandas": (
+        PANDAS,
+        "seed == 11 and setattr(pd.Series, 'mean', pd.Series.median); z = float(pd.Series([1, 2, 9]).mean())",
+    ),
+    "a setting of Matplotlib": (
+        "import matplotlib as mpl",
+        "size == 2 and mpl.rc('figure', dpi=50); z = mpl.rcParams['figure.dpi']",
+    ),
+    "the events of Mesa": (
+        "from mesa.time import Event",
+        "z = Event(1, os.getcwd).unique_id",
+    ),
+    "the level of a logger": (
+        "import logging",
+        "size == 2 and logging.getLogger('a').setLevel(5); z = logging.getLogger('a').level",
+    ),
+    "the first day of the week": (
+        "import calendar",
+        "seed == 11 and calendar.setfirstweekday(6); z = calendar.monthcalendar(2024, 1)[0][0]",
+    ),
+    "a way to start processes": (
+        "import multiprocessing",
+        "multiprocessing.set_start_method('spawn'); z = 1",
+    ),
 }
-HABITS = IN_THE_MODEL | IN_A_LIBRARY
+HABITS = IN_THE_MODEL | IN_A_LIBRARY | IN_A_KNOWN_LIBRARY
 ALL_HABITS = HABITS | RESTORED | NOT_RESTORED
-"""Shared forks must cope with these too."""
 SHAPES = {
     "function": (
         "def run(size=1, seed=0):\n    {lines}\n    return {{'z': z, 'y': size * random.Random(seed).random()}}",
@@ -138,6 +210,18 @@ SHAPES = {
         "model.py:Model",
         "import model; m = model.Model({size}, {seed}); m.step(); m.step(); found = m.metrics()",
     ),
+    "extended": (
+        (
+            "def act(size, seed):\n    {lines}\n    return z\n"
+            "class Model:\n    def __init__(self, size=1, seed=0):\n"
+            "        self.given, self.n, self.z, self.y = (size, seed), 0, 0, random.Random(seed).random()\n"
+            "    def step(self):\n        self.n += 1\n"
+            "        if self.n in (2, 10):\n            self.z = act(*(self.given if self.n == 2 else (1, 0)))\n"
+            "    def metrics(self):\n        return {{'z': self.z, 'y': self.y}}"
+        ),
+        "model.py:Model",
+        "import model; m = model.Model({size}, {seed}); [m.step() for _ in range(10)]; found = m.metrics()",
+    ),
     "script": (
         "size = 1\nseed = 0\n{lines}\ny = size * random.Random(seed).random()\nprint('z:', z)\nprint('y:', repr(y))",
         "model.py",
@@ -147,6 +231,14 @@ SHAPES = {
         ),
     ),
 }
+STEPS = {
+    "class": [["simulation.steps=2"]],
+    "extended": [[f"simulation.steps={n}", "checkpoint.every=8"] for n in (8, 10)],
+}
+"""The overrides of each command, by shape."""
+NOT_IN_STEPS = ("a way to start processes", "the level of a logger")
+"""The first cannot be done twice, and a checkpoint does not hold what only affects messages."""
+IN_STEPS = [habit for habit in IN_A_LIBRARY | IN_A_KNOWN_LIBRARY if habit not in NOT_IN_STEPS]
 QUICK = (
     "executor=inline",
     "orchestrator=none",
@@ -163,11 +255,14 @@ class Case(NamedTuple):
     seeds: tuple
 
     @classmethod
-    def of(cls, seed, habits=HABITS):
+    def of(cls, seed, habits=ALL_HABITS):
         rng = random.Random(f"leftovers {seed}")
         sizes = tuple(rng.sample((1, 2, 3), rng.choice((2, 3))))
         seeds = tuple(rng.sample((11, 12, 13), rng.choice((1, 2, 3))))
-        return cls(rng.choice(list(habits)), rng.choice(list(SHAPES)), sizes, seeds)
+        shape = rng.choice(list(SHAPES))
+        return cls(
+            rng.choice(IN_STEPS if shape == "extended" else list(habits)), shape, sizes, seeds
+        )
 
     def write(self, project):
         top, lines = ALL_HABITS[self.habit]
@@ -187,10 +282,17 @@ class Case(NamedTuple):
         return size, seed, found["z"], found["y"]
 
 
+def install(folder):
+    """Write the installed libraries, and return their folder."""
+    (libraries := folder / "site-packages").mkdir(parents=True)
+    for name, source in INSTALLED.items():
+        (libraries / name).write_text(source)
+    return libraries
+
+
 def wrong_runs(case, folder, isolation="reimport"):
     """Return the runs of a case that differ from a new interpreter's, and the warnings of its experiment."""
-    (libraries := folder / "site-packages").mkdir(parents=True)
-    (libraries / "toolkit.py").write_text(LIBRARY)
+    libraries = install(folder)
     case.write(folder / "project")
     with chdir(folder / "project"), patch.dict(os.environ, PYTHONPATH=str(libraries)):
         expected = {
@@ -198,15 +300,16 @@ def wrong_runs(case, folder, isolation="reimport"):
             for size in case.sizes
             for seed in case.seeds
         }
-        results = quorumlab.run(
-            "model=external",
-            f"program={SHAPES[case.shape][1]}",
-            f"parameters.size={','.join(map(str, case.sizes))}",
-            f"experiment.seeds={list(case.seeds)}",
-            *(["simulation.steps=2"] if case.shape == "class" else []),
-            *(f"isolation={isolation}", "workspace=../workspace", "check_seed=false", *QUICK),
-            quiet=True,
-        )
+        for steps in STEPS.get(case.shape, [[]]):
+            results = quorumlab.run(
+                "model=external",
+                f"program={SHAPES[case.shape][1]}",
+                f"parameters.size={','.join(map(str, case.sizes))}",
+                f"experiment.seeds={list(case.seeds)}",
+                *steps,
+                *(f"isolation={isolation}", "workspace=../workspace", "check_seed=false", *QUICK),
+                quiet=True,
+            )
     runs = results.to_frame().to_dict("records")
     found = {(run["size"], run["seed"], run["z"], run["y"]) for run in runs}
     return sorted(found ^ expected), results.warnings
@@ -217,9 +320,9 @@ def differences(seed, folder):
     from tests.support.model_oracle.judging import Difference
     from tests.support.model_oracle.through_quorumlab import ISOLATION
 
-    is_shared = os.environ.get(ISOLATION) == "shared"
-    case = Case.of(seed, ALL_HABITS if is_shared else HABITS)
-    if wrong := wrong_runs(case, folder, "shared" if is_shared else "reimport")[0]:
+    isolation = os.environ.get(ISOLATION, "reimport")
+    case = Case.of(seed)
+    if wrong := wrong_runs(case, folder, isolation)[0]:
         yield Difference("an earlier run shows", f"{case}: {wrong}")
 
 

@@ -108,6 +108,10 @@ class Seeds:
         self._mesa_random = None
         self._seed_globals()
 
+    def forget_unloaded(self) -> None:
+        """Forget the generators of libraries that the next run imports again."""
+        self._states = {name: state for name, state in self._states.items() if is_loaded(name)}
+
     def used(self) -> dict[str, str]:
         """Return the state of each generator that has changed since it was first seeded."""
         states = {name: state_of(name) for name in self._states}

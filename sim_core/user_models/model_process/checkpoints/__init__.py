@@ -41,8 +41,8 @@ What a snapshot holds
 - The states of the global random generators (`../generators.py`).
 - The files that the run has made, changed or removed in its private copy (`written`).
 
-It does not hold the variables of installed libraries, or files outside the copy. If the model has
-`save()`, which returns bytes, and `load(state)`, those bytes take the place of the model and of its
+It does not hold files outside the copy. Of installed libraries it has only hashes (`library_state`).
+If the model has `save()`, which returns bytes, and `load(state)`, those bytes take the place of the model and of its
 modules' variables.
 
 What cannot be saved
@@ -52,7 +52,8 @@ Obstacles are open files, Python's generators, and whatever else pickle refuses.
 pickle accepts, but whose copy would behave differently: a set that would change its order, or keys
 that come from `id()` (`containers`), a view of an array that would become a copy (`shared_memory`),
 a lock in use (`idle_objects`), a filled `functools.cache`
-(`global_state`), a default factory that cannot be assigned (`class_fields`), and for a run with an intervention, a library's variable (`library_state`). A
+(`global_state`), a default factory that cannot be assigned (`class_fields`), and a library's
+variable or compiled code (`library_state`). A
 state of more than 1 GiB after compression is one too (`state_file`).
 
 The run then goes on to its end and tries no further snapshot. Its earlier checkpoints stay valid. A
@@ -78,13 +79,12 @@ How a run is restored and checked
    unchanged. It sends the checkpoint in the request's `resume`.
 2. The model is imported, seeded and constructed as for any run. `snapshots._resume` then loads the
    snapshot in its place, and corrects the paths that led into the earlier copy (`relocation`).
-3. The run repeats the steps between the snapshot and the checkpoint, and compares their evidence.
+3. The run compares its libraries with the snapshot's hashes. It repeats the steps between the snapshot and the checkpoint, and compares their evidence.
 4. If all agree, the run goes on. If not, or if the snapshot does not load, `user_models/run.py`
    starts the run over from step 0, with a warning that says why.
 
-The check cannot see lost state that has no effect in those steps, such as a counter inside a
-library that matters only later. So a warm-up that other runs share is also compared with a run from
-step 0 (`tasks/execution/followers.py`).
+The evidence cannot show lost state that has no effect in those steps. So a warm-up that other runs share
+is also compared with a run from step 0 (`tasks/execution/followers.py`).
 
 In this package, steps are counted from 1, so "after step 50" means that 50 steps are done. The ledger
 numbers the same steps from 0 to 49.

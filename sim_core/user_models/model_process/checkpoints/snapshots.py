@@ -55,7 +55,7 @@ from ..system.processes import seconds_of_children
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
 from .idle_objects import other_threads_run
-from .library_state import library_variables
+from .library_state import LibraryState, expect_same_libraries, import_libraries, surroundings
 from .obstacles import NOT_SHARED, OWN_WARM_UP, SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
 from .relocation import place, relocated
 from .spatial_index import refusing_emptied
@@ -76,6 +76,10 @@ NOT_WORTH_IT = doubt(
     f"{OWN_WARM_UP} to simulate it is quicker than to save and load the model",
     advice="To share it all the same, set checkpoints=true.",
 )
+OTHER_SURROUNDINGS = Obstacle(
+    "a change of the environment variables, the working folder, the import path or the warning filters",
+    "Make it before the first step.",
+).warning(())
 STEPPER = "driver"
 """The key of the stepper's attributes in a state. The checkpoints of all releases have this text."""
 OF_THE_STEPPER = ("length", "report", "members", "changed")
@@ -124,6 +128,7 @@ def run_steps(
     stepper: Stepper, request: Request, module: str, change: Intervention | None = None
 ) -> Iterator[Response]:
     """Yield the metrics of each step until the model stops, and checkpoints."""
+    at_start = surroundings() if request["saves"] else None
     if request["resume"] is not None:
         _resume(stepper, request["resume"], module, change)
         yield {"resumed": True}
@@ -144,7 +149,8 @@ def run_steps(
             newly_due = due = schedule.checkpoint_after(stepper.length, now)
         if newly_due:
             used = _processor_seconds()
-            taken = _take_snapshot(stepper, module, request)
+            is_as_before = surroundings() == at_start
+            taken = _take_snapshot(stepper, module, request) if is_as_before else OTHER_SURROUNDINGS
             cost = 2 * (_processor_seconds() - used)  # loading takes about as long
             # Only the default settings weigh a warm-up's checkpoint against its cost.
             is_weighed = due == warm_up_end and request["weighs_warm_up"] and not request["resume"]
@@ -202,13 +208,7 @@ def _of_warm_up(warning: Values) -> Values:
 
 def _take_snapshot(stepper: Stepper, module: str, request: Request) -> bytes | Values:
     """Do what `_snapshot` does, in a child process if that is possible."""
-    take = partial(
-        _snapshot,
-        stepper,
-        module,
-        has_threads=other_threads_run(),
-        has_intervention="intervention" in request,
-    )
+    take = partial(_snapshot, stepper, module, has_threads=other_threads_run())
     can_fork = request["isolation"] == "fork" and not _saves_itself(stepper.model)
     try:
         return _in_fork(take) if can_fork else take()
@@ -234,9 +234,7 @@ def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
     return content if exit_code == SAVED else _failure(f"saving it ended with code {exit_code}")
 
 
-def _snapshot(
-    stepper: Stepper, module: str, *, has_threads: bool, has_intervention: bool
-) -> bytes | Values:
+def _snapshot(stepper: Stepper, module: str, *, has_threads: bool) -> bytes | Values:
     """Return the state of the run or `IN_FILE`, or else the warning that says why there is none."""
     own = set(own_modules(module))
     variables = {}
@@ -244,7 +242,11 @@ def _snapshot(
         state = _state(stepper, own)
         variables = state.get("variables", {})
         writer = state_file.StateWriter()
-        forbidden = library_variables(own) if has_intervention else None
+        libraries = LibraryState(own)
+        if "saved" not in state:
+            libraries.expect_no_compiled_code()
+        state["libraries"] = libraries.digests
+        forbidden = libraries.variables
         pickling.dump(
             state, writer, own, variables.values(), has_threads=has_threads, forbidden=forbidden
         )
@@ -315,7 +317,9 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
         file = io.BytesIO(zlib.decompress(snapshot))
     with file, relocated(file, then, place()) as here, refusing_emptied():
         state = _loaded(here)
+        import_libraries(state.get("libraries"))
         _restore(stepper, state)
+    expect_same_libraries(state.get("libraries"), own_modules(module))
     for expected in then["evidence"]:
         if _evidence(stepper.model, _step(stepper, change)) != expected:
             raise Unusable(

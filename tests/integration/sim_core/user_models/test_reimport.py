@@ -8,9 +8,7 @@ import quorumlab
 from tests.support.commands.projects import ran, write
 from tests.support.model_oracle.leftovers import (
     HABITS,
-    IN_A_LIBRARY,
     LIBRARY,
-    SHAPES,
     Case,
     wrong_runs,
 )
@@ -30,13 +28,66 @@ def _in_project(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path / "own")
 
 
-@pytest.mark.parametrize("habit", HABITS)
+@pytest.mark.parametrize("habit", [*HABITS, "a new built-in name", "the time zone"])
 def test_no_run_sees_what_an_earlier_one_has_left(habit, tmp_path):
-    shape = list(SHAPES)[list(HABITS).index(habit) % 2]
-    wrong, warnings = wrong_runs(Case(habit, shape, (2, 1), (11, 12, 13)), tmp_path)
+    shape = ("function", "class")[len(habit) % 2]
+    assert wrong_runs(Case(habit, shape, (2, 1), (11, 12)), tmp_path) == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("habit", "isolation"),
+    [
+        ("a counter", "fork"),
+        ("a cached list that some points change", "reimport"),
+        ("a counter behind another library", "fork"),
+        ("a nested setting at one point", "fork"),
+        ("a variable at its import", "fork"),
+        ("a patch of Python at one point", "reimport"),
+        ("a setting right after a late import", "fork"),
+    ],
+)
+def test_extended_run_has_lost_no_state_of_a_library(habit, isolation, tmp_path):
+    wrong, _ = wrong_runs(Case(habit, "extended", (2, 1), (11,)), tmp_path, isolation)
     assert wrong == []
-    is_noted = any("a library remembers earlier runs" in each for each in warnings)
-    assert is_noted == (habit in IN_A_LIBRARY and habit != "a cache")
+
+
+@pytest.mark.parametrize("isolation", ["fork", "reimport"])
+def test_model_that_only_uses_its_libraries_keeps_its_checkpoint(isolation, tmp_path, monkeypatch):
+    model = """
+        import math, mesa, networkx as nx, numpy as np, pandas as pd, toolkit
+        class Town(mesa.Model):
+            def __init__(self, seed=None):
+                super().__init__(rng=seed)
+                self.first, self.y = toolkit.Thing().made, 0
+            def step(self):
+                from scipy import stats
+                graph = nx.gnp_random_graph(5, 1, seed=self.random)
+                table = pd.DataFrame({"a": np.ones(3), "b": list("xxy")}).groupby("b").sum()
+                self.y += nx.diameter(graph) * len(table) * toolkit.scale() * stats.norm.cdf(0)
+                print("step", self.steps, repr(table)[:0], mesa.Agent(self).unique_id)
+            def metrics(self): return {"y": self.y}
+    """
+    write({"../site-packages/toolkit.py": LIBRARY, "m.py": model})
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"))
+    words = ("--model", "m.py:Town", f"isolation={isolation}", "check_seed=false")
+    words += ("experiment.replicates=1", "checkpoint.every=8")
+    ran(*words, "simulation.steps=8", name="short")
+    done = ran(*words, "simulation.steps=10", name="long")
+    assert (done.values("y"), done.warnings) == ([10], [])
+    assert processes_of("long")[0].startswith("step 6")
+
+
+def test_libraries_that_are_imported_again_need_no_new_interpreter(tmp_path, monkeypatch):
+    model = """
+        import os, networkx as nx, toolkit
+        def f(seed=0):
+            print(os.getpid())
+            return {"y": next(toolkit.ids) + nx.diameter(nx.gnp_random_graph(5, 1, seed=seed))}
+    """
+    write({"../site-packages/toolkit.py": LIBRARY, "m.py": model})
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"))
+    assert ran("--model", "m.py:f", *SETTINGS, name="e").values("y") == [1] * 4
+    assert len(set(processes_of("e"))) == 1
 
 
 def processes_of(name):
@@ -75,7 +126,7 @@ def test_runs_of_a_mesa_model_share_one_import_of_mesa():
     walks = [sum(map(random.Random(seed).randrange, [100] * 8)) for seed in (1, 2, 3, 4)]
     assert done.values("place") == [size * walk for size in (1, 2) for walk in walks]
     assert done.values("ids") == [2] * 8
-    assert len(set(processes_of("walk"))) == 2  # the first run is the reference
+    assert len(set(processes_of("walk"))) == 1
 
 
 def test_run_that_crashes_in_the_shared_process_gets_a_new_interpreter():
@@ -115,7 +166,7 @@ def test_hidden_state_that_shows_only_in_early_steps(tmp_path, monkeypatch):
     assert quorumlab.load("e").steps["ill"].tolist() == [1, 0] * 4
 
 
-def test_each_run_has_its_own_figure_and_a_repeat_writes_no_file(tmp_path):
+def test_each_run_has_its_own_figure_and_its_own_exit_handlers(tmp_path):
     model = f"""
         import atexit, matplotlib.pyplot as plt
         def f(seed=0):

@@ -1,0 +1,29 @@
+"""The libraries whose state quorumlab knows, and how to read and restore that state.
+
+Python's own modules and `LIBRARIES` keep nothing of a model but what the model puts there. A model can do
+that in two ways: it changes a setting through a function, as with `pandas.set_option` (`settings`), or it
+assigns to a module, a class or a public table, as with `math.floor = math.ceil` (`namespaces`). Their
+private variables are caches, and change no result.
+
+Nothing is known of any other library. `isolation=reimport` therefore imports it again for each run
+(`../reimport.py`), and a checkpoint compares all of its objects (`../checkpoints/library_state.py`).
+"""
+
+from __future__ import annotations
+
+from ..libraries import WELL_KNOWN, is_library, is_well_known
+
+LIBRARIES = frozenset(("numpy", "scipy", "pandas", "networkx", "matplotlib", "seaborn")).union(
+    ("mesa", "simpy", "agentpy", "quorumlab", "tqdm", "yaml"),
+    # The libraries above import these, partly at their first use.
+    ("dateutil", "pytz", "tzdata", "pyarrow", "numexpr", "bottleneck", "jinja2", "markupsafe"),
+    ("pylab", "mpl_toolkits", "PIL", "contourpy", "kiwisolver", "cycler", "fontTools", "pyparsing"),
+    ("packaging", "six", "typing_extensions", "threadpoolctl"),
+)
+
+
+def is_known(package: str) -> bool:
+    """Return whether a top-level module is one of `LIBRARIES`, or part of Python or of this package."""
+    if package in LIBRARIES:
+        return is_library(package)
+    return package not in WELL_KNOWN and is_well_known(package)
