@@ -24,6 +24,7 @@ class Details(TypedDict, total=False):
     last_collected: dict[str, float]  # as last collected, if the metrics were read steps later
     warnings: list[Any]  # sentences, or the JSON of a `Doubt`
     doubts: dict[str, Any]  # about parameters, by name
+    draws_nothing: bool  # so the other replicates would be copies; only of the first replicate
     # Files
     used: Mapping[str, Any]  # what the run used of its version; see `versions.use.UsedFiles`
     inputs: dict[str, str]  # hashes of the files that it used beyond the version

@@ -53,6 +53,7 @@ from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.user_models.branching import ExternalBranching
+from quorumlab.sim_core.user_models.chance import may_draw_nothing
 from quorumlab.sim_core.user_models.detection.detect import (
     default_parameters,
     detected,
@@ -144,7 +145,6 @@ class External(
     informative_keys = ("share",)
     change_section = SECTION
     checks_seed = True
-    usual_seed_advice = "name its seed: seed_parameter=NAME"
     state_is_code = True
     first_checkpoint_seconds = FIRST_CHECKPOINT_SECONDS
     is_first_step_slow = False
@@ -322,6 +322,10 @@ class External(
         expect_fitting(settings, loaded)
         expect_working(settings, loaded)
         expect_clear_course(settings, loaded)
+
+    def may_draw_nothing(self, settings: ExternalSettings) -> bool:
+        """Return whether a run can prove that it draws no random number."""
+        return may_draw_nothing(settings)
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions
