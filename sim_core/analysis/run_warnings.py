@@ -11,8 +11,6 @@ from quorumlab.sim_core.analysis.interventions import intervention_doubts
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.plain_warnings import as_doubts
 from quorumlab.sim_core.metrics.names import RESOURCES
-from quorumlab.sim_core.model_interface.capabilities import SeedCheck
-from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt, merged
 
@@ -63,32 +61,14 @@ def _of_model(records: Sequence[RunRecord]) -> list[Doubt]:
 
 def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iterator[Doubt]:
     """Yield the warnings that the methods section of a paper must also state."""
-    if are_copies(records) and not (
-        is_exact or uses_no_randomness(records) or _have_only_a_fixed_population(records)
-    ):
-        advice = _seed_advice(records)
-        yield Doubt(
-            "identical-replicates",
-            "all replicates of each point gave identical results, so values, differences and "
-            "rankings are exact only if the model has no randomness",
-            advice="If it has none, set comparison.deterministic=true, or pass --deterministic to compare. "
-            "If it has rare events, run more replicates. "
-            f"Otherwise, {advice[0].lower()}{advice[1:]}",
+    if are_copies(records) and not (is_exact or uses_no_randomness(records)):
+        advice = (
+            "If the model has no randomness, comparison.deterministic=true makes differences facts."
         )
-
-
-def _have_only_a_fixed_population(records: Sequence[RunRecord]) -> bool:
-    """Return whether the only metric is the number of agents, and it is equal in all runs.
-
-    Such a result says nothing about the seed, and there is no difference or ranking that could be
-    wrong.
-    """
-    finished = [record for record in records if record.state == State.FINISHED]
-    return (
-        any(warning.code == "only-agents" for warning in _of_model(finished))
-        and all(record.metrics.keys() - RESOURCES == {"agents"} for record in finished)
-        and len({record.metrics["agents"] for record in finished}) == 1
-    )
+        if any(record.details.get("gets_no_seed") for record in records):
+            advice += f" {_seed_advice(records)}"
+        text = "All replicates of each point gave identical results"
+        yield Doubt("identical-replicates", text, advice=advice)
 
 
 def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
@@ -101,9 +81,7 @@ def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
 
 
 def _seed_advice(records: Sequence[RunRecord]) -> str:
-    name = records[0].config.get("model")
-    usual = (SeedCheck.of(stored_model(name)) if name else SeedCheck).usual_seed_advice
-    return next(filter(None, (record.details.get("seed_advice") for record in records)), usual)
+    return next(filter(None, (record.details.get("seed_advice") for record in records)), "")
 
 
 def are_copies(records: Sequence[RunRecord]) -> bool:

@@ -197,8 +197,6 @@ class SeedCheck(Capability):
     """
 
     checks_seed: ClassVar[bool] = False
-    usual_seed_advice: ClassVar[str] = "check that it uses the seed"
-    """What to do if replicates are identical, unless a run has its own `seed_advice`."""
 
     def may_draw_nothing(self, settings: Any) -> bool:
         """Return whether a point's first replicate may report, as `draws_nothing`, that it speaks for all."""

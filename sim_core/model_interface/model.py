@@ -52,9 +52,7 @@ class Note(NamedTuple):
         return f"WARNING: {self.text}" if self.is_warning else self.text
 
 
-SEED_HAS_NO_EFFECT = Note(
-    "check", "another seed changes nothing, so all replicates may be identical", is_warning=True
-)
+SEED_HAS_NO_EFFECT = Note("check", "another seed gives identical results")
 
 
 class Model(ABC):

@@ -60,7 +60,7 @@ class Progress:
     - `length`: the number of steps of a run that has ended by itself.
     - `units`: the unit of each metric in this run, by name.
     - `doubts`: such a warning for each setting that may have no effect, by its key.
-    - `reproducible`, `gets_no_seed` and `seed_advice`: see `SeedCheck`.
+    - `reproducible`, `gets_no_seed`, `seed_advice` and `draws_nothing`: see `SeedCheck`.
     - `uses_no_randomness`: if replicates then agree, their differences are facts.
     """
     files: Mapping[str, bytes] = field(default_factory=dict)

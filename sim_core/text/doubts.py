@@ -43,7 +43,7 @@ ABOUT_READING = frozenset(
     )
 )
 """The codes of how a model or a table was read."""
-NOTES = ABOUT_SPEED | ABOUT_OMISSIONS | ABOUT_READING
+NOTES = ABOUT_SPEED | ABOUT_OMISSIONS | ABOUT_READING | {"identical-replicates"}
 
 
 @dataclass(frozen=True)

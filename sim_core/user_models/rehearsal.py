@@ -104,6 +104,8 @@ def _shown(settings: ExternalSettings, signature: dict[str, Any]) -> dict[str, A
 def _seed_note(one: Progress, other: Progress) -> Note:
     if one.details.get("reproducible") is False:
         return Note("check", "two runs with the same seed differ", is_warning=True)
+    if one.details.get("draws_nothing"):
+        return Note("check", "the run draws no random numbers")
     if _numbers(one) == _numbers(other):
         return SEED_HAS_NO_EFFECT
     is_checked = "reproducible" in one.details

@@ -35,6 +35,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_result
+from quorumlab.tasks.execution.single_runs import first_runs_of, may_run_once
 
 DESCRIBED_POINTS = 4
 NOTABLE_MB = 200
@@ -60,19 +61,25 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
         plan = planner_of(config).plan(Round(points, draws=draws))
     missing = _missing_runs(config, plan)
+    may_be_once = may_run_once(config, plan)
+    tried = plan.runs if may_be_once and missing else missing  # only a first replicate can tell
     runs = {
-        point_runs.point: point_runs
-        for point_runs in missing.by_point or [plan.runs.by_point[0][:1]]
+        point_runs.point: point_runs for point_runs in tried.by_point or [plan.runs.by_point[0][:1]]
     }
     say_what_is_shared(plan.configs[0], "the dry run", console)
     with console.status("estimating") as status, planning_cache(config.workspace, plan.name):
-        tables = note_on_tables(config, missing)
         with watching(psutil.Process()) as usage:
             trials = try_points(runs, lambda label: status.update(f"trying {label}"))
         status.update("estimating")
+        is_once = may_be_once and all(map(_draws_nothing, trials.values()))
+        if is_once:
+            plan = first_runs_of(plan)
+            missing = _missing_runs(config, plan)
+        tables = note_on_tables(config, missing)
         totals = estimate(config, plan, missing, trials, measure_storage(trials), usage.peak_rss_mb)
         lines = [
             *_plan_lines(config, plan, len(missing)),
+            *([_note_on_one_run(config)] if is_once else []),
             *_model_lines(config, plan, trials),
             *(Note("tables", text) for text in filter(None, [tables])),
             *_trial_lines(plan, trials),
@@ -85,6 +92,18 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         console.out(
             f"\nThese estimates are for this machine. The job would be:\n\n{job}", highlight=False
         )
+
+
+def _draws_nothing(trial: TriedRun) -> bool:
+    return any(segment.details.get("draws_nothing") for segment in trial.segments)
+
+
+def _note_on_one_run(config: ExperimentConfig) -> Note:
+    """The trial may cover only some points, and only their first steps."""
+    return Note(
+        "replicates",
+        f"1, as the trial draws no random numbers; {config.experiment.replicates} if any run does",
+    )
 
 
 def _missing_runs(config: ExperimentConfig, plan: Plan) -> PlannedRuns:

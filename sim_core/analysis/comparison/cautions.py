@@ -61,7 +61,7 @@ MEASURED_ONCE = Caution(
 )
 SEED_WITHOUT_EFFECT = Caution(
     "all replicates of each point are identical",
-    ", so check that the seed has an effect. If the model has no randomness, set comparison.deterministic=true",
+    ". If the model has no randomness, set comparison.deterministic=true",
 )
 FEW_REPLICATES = 10
 """With fewer replicates, skewness cannot be estimated, so its correction does not help."""

@@ -31,7 +31,7 @@ class Tank:
 
 tank = Tank()
 
-def price(firms=2):
+def price(firms=2, seed=0):
     return {"price": 10 + 12 / firms}
 """
 MESA = """

@@ -93,21 +93,12 @@ def test_stored_warnings_about_settings_are_still_shown():
     assert run_warnings(runs) == [f"{DOUBTS['parameters.a']} Likewise for parameters.b."]
 
 
-def test_advice_on_identical_replicates_comes_from_the_checked_run():
-    checked = record("a", 1, {"y": 4.2}, details={"seed_advice": "pass {seed} in the command"})
-    (warning,) = run_warnings([record("a", 0, {"y": 4.2}), checked])
-    assert warning.endswith("Otherwise, pass {seed} in the command")
-
-
-@pytest.mark.parametrize(("other", "is_note"), [(25, True), (36, False)])
-def test_fixed_number_of_agents_casts_no_doubt_on_the_seed(other, is_note):
-    details = {"warnings": [Doubt("only-agents", "The only metric is ...").to_json()]}
-    records = [
-        record(label, n, {"agents": agents}, details=details)
-        for label, agents in (("a", 25), ("b", other))
-        for n in range(3)
-    ]
-    assert all(doubt.is_note for doubt in run_doubts(records)) == is_note
+@pytest.mark.parametrize("gets_no_seed", [True, False])
+def test_identical_replicates_get_a_note_that_names_the_seed_only_if_there_is_none(gets_no_seed):
+    details = {"seed_advice": "Pass {seed} in the command", "gets_no_seed": gets_no_seed}
+    runs = [record("a", 0, {"y": 4.2}), record("a", 1, {"y": 4.2}, details=details)]
+    (note,) = run_doubts(runs)
+    assert (note.is_note, "seed" in str(note)) == (True, gets_no_seed)
 
 
 def test_own_collection_is_note_only_if_the_trial_has_seen_it():
