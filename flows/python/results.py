@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
+from quorumlab.sim_core.analysis.survivors import on_lost_runs, runs_of_whole_points
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
@@ -73,7 +74,7 @@ class Results(RunData, ResultCharts):
     names without the prefix `parameters.`."""
     points: pd.DataFrame = field(repr=False)
     """A row for each point and metric, with the number of runs, the mean, its 95 % confidence
-    interval and the standard deviation."""
+    interval and the standard deviation. A point with a failed run has only the number."""
     _results: ExperimentResults = field(repr=False)
     _conclude: Callable[[], Findings] = field(repr=False)
     """Returns the findings. The runs are analysed on the first call, so a caller who only reads the
@@ -101,7 +102,7 @@ class Results(RunData, ResultCharts):
 
         If a metric has the same name as a swept parameter, the parameter's column is named
         `parameters.NAME`. The last columns are the outcomes that quorumlab chose for the answer,
-        such as `max(queue)`.
+        such as `max(queue)`. A point with a failed or quarantined run has no means.
 
         Examples:
             >>> load("tills").means.sort_values("wait")["tills"].tolist()
@@ -115,7 +116,8 @@ class Results(RunData, ResultCharts):
     @property
     def warnings(self) -> list[str]:
         """Warnings about the reliability of the results, and about the call's arguments."""
-        return [*map(str, self._conclude().warnings), *self._of_the_call]
+        warnings = *on_lost_runs(self._results.records), *self._conclude().warnings
+        return [*map(str, warnings), *self._of_the_call]
 
     @property
     def effects(self) -> pd.DataFrame:
@@ -495,7 +497,8 @@ class Results(RunData, ResultCharts):
     def percentiles(self, *levels: float, metrics: Sequence[str] = ()) -> pd.DataFrame:
         """Return percentiles of metrics across runs, with their confidence intervals.
 
-        The data frame has a row for each metric, point and percentile.
+        The data frame has a row for each metric, point and percentile. Points with a failed run
+        are left out.
 
         Args:
             levels: The percentiles to compute, as numbers between 0 and 100. The default is the
@@ -521,7 +524,7 @@ class Results(RunData, ResultCharts):
         The data frame has a row for each point and step. The columns `p2.5` to `p97.5` are
         percentiles across runs. `difference` is the mean difference from the baseline. `low` and
         `high` form a 95 % confidence band for that difference, and the band is valid for all steps
-        simultaneously.
+        simultaneously. Points with a failed run are left out.
 
         If there are more than 1,000 steps, each run is first averaged over spans of steps, and
         `step` is the middle of a span. If there are more than 5,000 runs, the threshold is lower
@@ -548,7 +551,9 @@ class Results(RunData, ResultCharts):
         labels = self._results.labels
         baseline = baseline or settings.baseline or labels[0]
         expect_known("point", [baseline], labels)
-        runs = [record for record in self._results.records if record.state == "finished"]
+        runs = runs_of_whole_points(self._results.records)
+        if not runs:
+            raise UserError(f"every point of {self.name} lacks results, so there are no bands")
         with opened(self.folder.parents[1]) as (_, ledger):
             expect_known("series", [series], list(stored_series(ledger, runs)))
             series_bands = read_bands(

@@ -18,6 +18,7 @@ from quorumlab.sim_core.analysis.measurements import (
 from quorumlab.sim_core.analysis.metric_columns import RunMetrics
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.survivors import lost_runs
 from quorumlab.sim_core.analysis.uncertainty.ranges import central_range
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.run_row import State
@@ -33,7 +34,10 @@ LARGEST_PLAIN = 1e15
 
 @dataclass(frozen=True)
 class Interval:
-    """A mean with its confidence interval. `n` counts only the defined values."""
+    """A mean with its confidence interval. `n` counts only the defined values.
+
+    The mean is None if there are no values, or if they are only the survivors of failed runs.
+    """
 
     n: int
     mean: float | None
@@ -56,14 +60,20 @@ def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -
     """Return mean, sd and the 95 % t interval of the values that are defined.
 
     A metric that is 0 or 1 gets an exact interval. `is_binary` marks such a metric. By default, it
-    is inferred from the values.
+    is inferred from the values. An infinite value makes the mean infinite, without an interval.
 
     >>> found = interval([1.0, 2.0, 3.0, None])
     >>> found.n, found.mean, round(found.ci_low, 3)
     (3, 2.0, -0.484)
+    >>> interval([1.0, math.inf]).mean, interval([-math.inf, math.inf]).mean
+    (inf, None)
     """
     all_values = np.array(values, dtype=np.float64)
     finite = all_values[np.isfinite(all_values)]
+    infinite = all_values[np.isinf(all_values)].tolist()
+    if infinite:
+        limit = infinite[0] if len(set(infinite)) == 1 else None
+        return Interval(finite.size + len(infinite), limit, None, None, None)
     if finite.size == 0:
         return Interval(0, None, None, None, None)
     scale = scale_of(finite)
@@ -199,11 +209,15 @@ def to_precision(value: float, margin: float) -> str:
 def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
     """Return a point's mean for a table, with the number of values if some runs have none.
 
-    >>> mean_cell({"a": interval([2.0, math.inf]), "b": interval([2.0, 3.0])}, "a")
+    >>> mean_cell({"a": interval([2.0, None]), "b": interval([2.0, 3.0])}, "a")
     '2.000 (n=1)'
     """
     estimate = point.get(metric)
-    if estimate is not None and 0 < estimate.n < max(other.n for other in point.values()):
+    if (
+        estimate is not None
+        and estimate.mean is not None
+        and estimate.n < max(other.n for other in point.values())
+    ):
         return f"{in_words(estimate)} (n={estimate.n})"
     return in_words(estimate)
 
@@ -248,9 +262,18 @@ def _is_of_category(records: Sequence[RunRecord], name: str) -> bool:
 
 
 def point_intervals(
-    records: Sequence[RunRecord], labels: Sequence[str], names: Sequence[str] | None = None
+    records: Sequence[RunRecord],
+    labels: Sequence[str],
+    names: Sequence[str] | None = None,
+    *,
+    of_survivors: bool = False,
 ) -> list[dict[str, Interval]]:
-    """Return each point's intervals over its finished runs, for `names` or for all metrics."""
+    """Return each point's intervals over its finished runs, for `names` or for all metrics.
+
+    A point that has lost runs gets no mean (`survivors.py`). Only a caller that marks such points
+    may ask for the means `of_survivors`.
+    """
+    lost = () if of_survivors else lost_runs(records)
     has_draws = bool(records) and all(record.drawn for record in records)
     names = metric_names(records) if names is None else names
     records = per_draw(records)
@@ -263,14 +286,15 @@ def point_intervals(
         finished = (
             all_finished if measured_runs is records else finished_metrics(measured_runs, labels)
         )
-        for point, runs in zip(points, finished.values(), strict=True):
-            point[name] = estimate([metrics.get(name) for metrics in runs], is_binary=is_binary)
+        for point, (label, runs) in zip(points, finished.items(), strict=True):
+            found = estimate([metrics.get(name) for metrics in runs], is_binary=is_binary)
+            point[name] = Interval(found.n, None, None, None, None) if label in lost else found
     return points
 
 
 def _with_range(values: Sequence[float | None], *, is_binary: bool | None) -> Interval:
     estimate = interval(values, is_binary=is_binary)
-    if estimate.n < 2:
+    if estimate.sd is None:
         return estimate
     all_values = np.array(values, dtype=np.float64)
     low, high = central_range(all_values[np.isfinite(all_values)], 1 - CONFIDENCE)

@@ -16,6 +16,7 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.series import length_of, series_of, stored_series
 from quorumlab.sim_core.analysis.spans import Spans
+from quorumlab.sim_core.analysis.survivors import runs_of_whole_points
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.lengths import OPEN
@@ -49,7 +50,7 @@ def with_bands(
     """
     ranked = (comparison.point for comparison in sorted(report.comparisons, key=by_p_value))
     labels = set(list(dict.fromkeys([report.baseline, *ranked]))[:MAX_POINTS])
-    runs = [record for record in records if record.state == "finished" and record.label in labels]
+    runs = [record for record in runs_of_whole_points(records) if record.label in labels]
     stored = stored_series(ledger, runs[:MAX_POINTS])
     has_cost = meanings_of(records).has_cost
     metrics = [*(comparison.metric for comparison in report.comparisons), *report.means]

@@ -362,7 +362,7 @@ def _is_drawn(rows: Sequence[RunRow], key: str) -> bool:
 
 
 def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return runs with a warning for each infinite metric, which no mean includes."""
+    """Return runs with a warning for each infinite metric."""
     counts = Counter(chain.from_iterable(map(_infinite_metrics, records)))
     if not counts:
         return list(records)
@@ -370,7 +370,7 @@ def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
     warnings = {
         metric: Doubt(
             "infinite",
-            f"{metric} is infinite in {count:,} of {n_runs:,} runs. Its means leave these out",
+            f"{metric} is infinite in {count:,} of {n_runs:,} runs, and so is the mean of each point with such a run",
             (metric,),
         )
         for metric, count in counts.items()

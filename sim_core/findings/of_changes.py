@@ -17,12 +17,12 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     probability,
     some,
 )
-from quorumlab.sim_core.analysis.comparison.pairing import LOST
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.regression import OTHER_UNITS, Regression, defined, is_worse
+from quorumlab.sim_core.analysis.survivors import LOST
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import FEW_ROWS, MARKS
 from quorumlab.sim_core.findings.point_words import PointWords

@@ -62,14 +62,26 @@ def _means(
     response: Response, groups: Sequence[Sequence[str]], size: int = 1
 ) -> tuple[list[float], list[str]]:
     """Return the mean of each group of points as a number and as text. A full group has `size` points."""
-    finite = response.column.finite
     points = response.column.points
+    infinities = {
+        label: points[label].array[np.isinf(points[label].array)].tolist()
+        for group in groups
+        for label in group
+    }
+    finite = {
+        label: values
+        for label, values in response.column.finite.items()
+        if not infinities.get(label)
+    }
     known = ([mean_of(finite[label]) for label in group if label in finite] for group in groups)
     means = [mean_of(np.array(point_means)) if point_means else math.nan for point_means in known]
     form = number_format(means)
     texts = []
     for mean, group in zip(means, groups, strict=True):
-        if math.isnan(mean):
+        limits = [value for label in group for value in infinities[label]]
+        if limits:
+            texts.append(str(sum(limits)))
+        elif math.isnan(mean):
             outcomes = {str(value) for label in group for value in points[label].values()}
             texts.append("failed" if "None" in outcomes else min(outcomes, default="-"))
         else:

@@ -20,6 +20,7 @@ joins the wording with the result's cautions.
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -138,7 +139,10 @@ def _counted(untold: Sequence[Comparison]) -> str:
 
 def _mean(metric: str, interval: Interval, unit: str) -> Claim:
     if interval.mean is None:
-        return Claim(f"{metric} has no value")
+        lack = "no mean, because runs have no finite result" if interval.n else "no value"
+        return Claim(f"{metric} has {lack}")
+    if math.isinf(interval.mean):
+        return Claim(f"{metric} is infinite on average, because some runs are")
     if interval.n == 1:
         return Claim(
             f"{metric} is {in_words(interval)} in its only {unit}, which gives no interval"

@@ -22,12 +22,13 @@ claim.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import (
+    MANY_MISSING,
     SEED_WITHOUT_EFFECT,
     TIMED_APART,
     Evidence,
@@ -96,6 +97,17 @@ class Column:
         """The finite values of the points that have any."""
         finite = {label: values[np.isfinite(values)] for label, values in self.values.items()}
         return {label: values for label, values in finite.items() if len(values)}
+
+    @cached_property
+    def without_unknown_means(self) -> Column:
+        """The column without the values of points that have an infinite run, or many lost ones."""
+        unknown = {
+            label: RunValues(runs.places, np.full(len(runs), np.nan), runs.is_lost)
+            for label, runs in self.points.items()
+            if label in self.finite
+            if np.isinf(runs.array).any() or runs.n_lost >= MANY_MISSING * len(runs)
+        }
+        return replace(self, points={**self.points, **unknown}) if unknown else self
 
     @cached_property
     def is_last_step(self) -> bool:

@@ -38,9 +38,9 @@ from numpy.typing import NDArray
 from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of
 from quorumlab.sim_core.analysis.metric_columns import RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.survivors import LOST
 
 MIN_FOR_CORRELATION = 3
-LOST = ("failed", "quarantined")
 Key = tuple[int, int]
 """The key that determines the random numbers of a run. See `RunRecord.pairing`."""
 Flags = NDArray[np.bool_]

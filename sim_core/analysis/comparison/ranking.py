@@ -204,7 +204,7 @@ def rank_points(
                 label,
                 len(values),
                 n_missing,
-                mean_of(values),
+                _mean_with_infinity(column, label),
                 label in possible,
                 estimate.difference,
                 *ends,
@@ -223,6 +223,13 @@ def rank_points(
         when=column.when,
         is_selection=selected is not None,
     )
+
+
+def _mean_with_infinity(column: Column, label: str) -> float:
+    """Return the mean of a point's values. Of two infinities, the bad one counts."""
+    values = column.values[label]
+    limits = values[np.isinf(values)].tolist() or [mean_of(column.finite[label])]
+    return float(min(limits, key=lambda limit: column.sign * limit))
 
 
 class _Field:

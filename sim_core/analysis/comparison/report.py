@@ -306,7 +306,7 @@ def _percentiles(
         units = per_measurement(list(first_runs.values()), column.metric)
         for label, point_runs in values_by_point(units, list(column.points), column.metric).items():
             values = point_runs.array[~np.isnan(point_runs.array)]  # an infinite value has a rank
-            for level in question.percentiles if len(values) else ():
+            for level in question.percentiles if len(values) and not point_runs.n_lost else ():
                 estimate = percentile_of(values, level, question.alpha)
                 yield Percentile(label, column.metric, level, len(values), *estimate)
 

@@ -157,7 +157,7 @@ class Views:
 
     def varies(self, metric: str) -> bool:
         """Return whether the means of a metric differ."""
-        means = self.source.means(metric)
+        means = self.source.means_of_survivors(metric)
         return len({means[label].mean for label in self.layout.labels} - {None}) > 1
 
     def each_factor(self, metric: str) -> FigureChart:

@@ -100,7 +100,7 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     for place, entry in enumerate(subject.entries):
         runs = cells.merge(values_of(subject.source.finished, entry.name), on="label")
         if subject.controls is not None:
-            means = subject.source.means(entry.name)
+            means = subject.source.means_of_survivors(entry.name)
             divisors = np.array(
                 [means[label].mean for label in subject.controls.labels], dtype=float
             )

@@ -305,6 +305,9 @@ class TimeCourses:
                 "their curves are missing" if subject.arrangement.layout.is_grid else "left out"
             )
             extra_notes[f"points without a result: {len(subject.failed):,} ({effect})"] = None
+        n_lost = sum(source.lost.get(label, 0) for label in {*subject.labels} - subject.failed)
+        if n_lost and not subject.is_theory:
+            extra_notes[f"runs without a result: {n_lost:,} (left out)"] = None
         named = {} if self._clock else source.words.named_steps()
         shown = [step for step in named if rows[STEP].min() <= step <= rows[STEP].max()]
         table = FigureTable(

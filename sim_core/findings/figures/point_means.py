@@ -42,7 +42,7 @@ def cell_means(subject: Subject, entry: Entry) -> CellMeans:
     if entry.is_theory:
         return _of_theory(subject, entry)
     labels = subject.labels
-    means = subject.source.means(entry.name)
+    means = subject.source.means_of_survivors(entry.name)
     # A run that has not ended yet does not count as a missing value.
     runs = (run for run in per_draw(subject.source.runs) if run.state in ENDED)
     n_missing = Counter(run.label for run in runs if not _has_value(run, entry.name))

@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.records import (
     settings_by_label,
 )
 from quorumlab.sim_core.analysis.series import series_of, stored_series
+from quorumlab.sim_core.analysis.survivors import lost_runs
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.findings.words import Words
 from quorumlab.sim_core.metrics.meanings import Meanings
@@ -119,6 +120,19 @@ class Source:
         if all(metric in self.known_means.get(label, ()) for label in labels):
             return {label: self.known_means[label][metric] for label in labels}
         points = point_intervals(self.runs, labels, [metric])
+        return {label: point[metric] for label, point in zip(labels, points, strict=True)}
+
+    @cached_property
+    def lost(self) -> Mapping[str, int]:
+        """The number of failed or quarantined runs of each point that has any."""
+        return lost_runs(self.runs)
+
+    def means_of_survivors(self, metric: str) -> dict[str, Interval]:
+        """Return the `means`, and those of the other runs of `lost` points, for figures that mark them."""
+        if not self.lost:
+            return self.means(metric)
+        labels = list(self.examples)
+        points = point_intervals(self.runs, labels, [metric], of_survivors=True)
         return {label: point[metric] for label, point in zip(labels, points, strict=True)}
 
     def response(self, layout: Layout, metric: str) -> Response | None:

@@ -14,6 +14,7 @@ from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, Verdict
 from quorumlab.sim_core.analysis.intervals import Interval, in_words, interval, is_binary_metric
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.analysis.survivors import lost_runs
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.methods.search.trials import (
     Aim,
@@ -85,6 +86,7 @@ def optimisation_of(
         for r in records
         if r.state == "finished" and first <= r.replicate < first + n_fresh(config)
     ]
+    lost = lost_runs([r for r in records if r.replicate >= first])
     fresh = {
         label: {
             m: interval(
@@ -94,7 +96,7 @@ def optimisation_of(
             for m in aim.metrics
         }
         for label in fresh_labels(best, start)
-        if any(r.label == label for r in fresh_runs)
+        if any(r.label == label for r in fresh_runs) and label not in lost
     }
     comparison = None
     if len(fresh) == 2:
@@ -109,8 +111,7 @@ def optimisation_of(
             is_deterministic=config.comparison.deterministic or uses_no_randomness(records),
         )
         comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)
-    own = (r for r in records if best is not None and r.label == best.label)
-    n_lost = sum(r.state in ("failed", "quarantined") for r in own if r.replicate >= first)
+    n_lost = 0 if best is None else lost[best.label]
     keys = tuple(config.optimise.factors)
     return Optimisation(keys, first, aim, tuple(trials), best, start, fresh, comparison, n_lost)
 

@@ -108,10 +108,17 @@ def _selection(records: Sequence[RunRecord], n_points: int, race: Race) -> Selec
 def _count_so_far(summaries: Mapping[int, RunMetrics], until: UntilConfig, batch: int) -> int:
     n = until.minimum or batch
     while n < until.maximum and all(replicate in summaries for replicate in range(n)):
-        if stop_of([summaries[replicate] for replicate in range(n)], until).reached:
+        finished = [summaries[replicate] for replicate in range(n)]
+        if stop_of(finished, until).reached or _has_infinity(finished, until):
             break
         n = min(n + (until.step or batch), until.maximum)
     return n
+
+
+def _has_infinity(finished: Sequence[RunMetrics], until: UntilConfig) -> bool:
+    """Return whether a mean is infinite, so that no further replicate can make it precise."""
+    names = directed(until.metrics)
+    return any(math.isinf(metrics.get(name) or 0.0) for metrics in finished for name in names)
 
 
 def stops_of(

@@ -70,10 +70,16 @@ def sweep_of(
         fit = None
         blocks: list[Block] = []
         effects: list[FactorEffect] = []
-        if layout.is_grid:
-            blocks, surface = grid.blocks(column, _smallest(column, smallest))
+        tested = column.without_unknown_means
+        if not tested.finite:
+            effects = [
+                FactorEffect(column.metric, (factor.name,), Shape.UNCLEAR, 0.0, None)
+                for factor in layout.factors
+            ]
+        elif layout.is_grid:
+            blocks, surface = grid.blocks(tested, _smallest(column, smallest))
         elif sum(response.fit is not None for response in responses) < MAX_REGRESSIONS:
-            effects, fit = scattered_effects(layout, column)
+            effects, fit = scattered_effects(layout, tested)
         else:
             skipped += [column.metric] if column.outcome else []
             continue

@@ -289,7 +289,16 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
     n_lost = sum(lost.values())
     if n_lost:
         where = _where(layout, [bool(lost[label]) for label in layout.labels])
-        yield f"{n_lost:,} of {n_runs:,} runs failed, {where}. The answer is about the others"
+        text = f"{n_lost:,} of {n_runs:,} runs failed, {where}. The answer is about the others"
+        has_unknown = any(
+            lost[label]
+            for label in column.finite.keys() - column.without_unknown_means.finite.keys()
+        )
+        yield (
+            f"{text}, and its claims leave out points that have lost a fifth of their runs"
+            if has_unknown
+            else text
+        )
     late = [not column.points[label] for label in layout.labels]
     if any(late):
         yield f"there are no results yet {_where(layout, late)}"

@@ -76,7 +76,8 @@ def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch
     findings = run_inline(tmp_path, *scripted(), "++comparison.cost={wait: 3, cost: 1}").findings
     assert [record.metrics["cost"] for record in findings.records] == [7, inf, None]
     assert findings.main_metrics == ["wait", "metrics.cost", "cost"]
-    assert "cost is infinite in 1 of 3 runs. Its means leave these out" in findings.warnings
+    assert findings.points[0]["cost"].mean == inf
+    assert any("cost is infinite in 1 of 3 runs" in warning for warning in findings.warnings)
 
 
 @pytest.mark.parametrize("metric", ["cost", "'max(y)'", "y:lower"])
