@@ -173,9 +173,10 @@ def resume_experiment(
         config, points = extended(config, points, keys)
         if config.output.command and (study_overrides := of_the_study(overrides)):
             config = with_more_command(config, ["quorumlab", "resume", name, *study_overrides])
-    if keys and is_unnamed:
+    if keys and is_unnamed and Provenance.of(stored_model(config.model)).is_current(stored.config):
         # A generated name stays with the original settings, so that the original command can be
-        # repeated. The extended experiment gets a new name.
+        # repeated. The extended experiment gets a new name. No command leads to the name of an earlier
+        # release's experiment any more, and its runs would not be reused under another.
         config = with_name(config, None)
     launch_experiment(config, continuation_of(config).given_points(points), console=console)
 

@@ -15,7 +15,7 @@ from quorumlab.sim_core.user_models import model, request, stamp
 from quorumlab.sim_core.user_models.trials import first_steps
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program
-from tests.support.commands.projects import ran, write
+from tests.support.commands.projects import attempt, ran, write
 
 WALK = """
 import random
@@ -124,6 +124,15 @@ def test_resume_goes_on_if_a_repeated_run_agrees():
     assert results("e") == by_hand(3)
     assert said("replay", old.keys[0]).count(old.runs[0]["ledger_head"][:12]) == 2
     assert "(0 reused)" in ran(*WORDS, "experiment.replicates=3").said
+
+
+def test_unnamed_experiment_is_extended_under_its_name():
+    with another_release():
+        assert attempt(*WORDS).code == 0
+    (name,) = quorumlab.experiments()["name"]
+    said("resume", name, "simulation.steps=12")
+    assert results(name) == by_hand(2, 12)
+    assert [run["resumed_from_step"] for run in summary(name)["runs"]] == [8, 8]
 
 
 def test_resume_starts_over_if_the_run_differs():

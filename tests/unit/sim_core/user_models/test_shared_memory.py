@@ -5,10 +5,6 @@ import array
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import (
-    may_have_counters,
-    may_have_views,
-)
 from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import Obstacle
 from tests.support.model_oracle.views import VIEWS, source_of
 from tests.support.own_models.pickles import dumps, loads
