@@ -43,6 +43,7 @@ from quorumlab.sim_core.model_interface.evidence import (
     Look,
     SeparateProcess,
 )
+from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
@@ -64,6 +65,11 @@ from quorumlab.sim_core.user_models.resuming import (
     take_parts,
     unpacked,
 )
+from quorumlab.sim_core.user_models.run_length import (
+    expect_ended,
+    step_of_program,
+    steps_to_request,
+)
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_warm_up import SharedWarmUp
 from quorumlab.sim_core.user_models.steps import Steps, by_name
@@ -84,11 +90,6 @@ KEPT_RESPONSES = 5
 MAX_SHOWN_PARAMETERS = 8
 """Of more parameters, an error shows only those that the user has set."""
 CANNOT_RESUME = Doubt("cannot-resume", "Interrupted runs start over: {subjects}.")
-NO_STEP = Doubt(
-    "no-step",
-    "The model took no step, because it was at its end from the start",
-    advice="If it was not, set stop_when=never.",
-)
 APPENDED_TWICE = Doubt(
     "appended-twice",
     "The check of the seed repeated one run, which appended to {subjects} again",
@@ -176,10 +177,11 @@ class ExternalRun(SeparateProcess):
         tables: list[Steps] = []
         saved = None
         done = Response()
-        for response in self._responses:
+        for response in map(self._with_length, self._responses):
             if self._check is not None:
                 self._check.note(response)
-            self._step = response.get("step", horizon)
+            self._step = response.get("step", response.get("length", horizon))
+            expect_ended(self._settings, self._binding, response, self._step)
             if "checkpoint" not in response:
                 self._results = _results(response)
                 done = response if "done" in response else done
@@ -198,6 +200,7 @@ class ExternalRun(SeparateProcess):
                 self._first = self._reported = saved.step
                 return [progress]
         self._step = horizon
+        end = stored_steps(horizon, {"length": done.get("length", done.get("step"))})
         series = {
             stored_name(name): np.array(values) for name, values in done.get("series", {}).items()
         }
@@ -216,7 +219,7 @@ class ExternalRun(SeparateProcess):
             Progress(
                 results={k: None if math.isnan(v) else v for k, v in self._results.items()},
                 state=None if saved is None else saved.arrays(),
-                metrics=by_name(tables, self._first, horizon) | series,
+                metrics=by_name(tables, self._first, end) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
                 isolation_seconds=isolation_seconds,
                 repeated_imports=done.get("repeated_imports", (0.0, "")),
@@ -229,6 +232,13 @@ class ExternalRun(SeparateProcess):
                 has_started_over=self._first < self._reported,
             )
         ]
+
+    def _with_length(self, response: Response) -> Response:
+        """Return a response in which the end of an open program has the last step that it reported."""
+        if self._binding.kind != "program" or self._settings.simulation.steps != OPEN:
+            return response
+        told = steps_to_request(self._settings, self._binding)
+        return response | {"step": step_of_program(response, self._step, told)}
 
     def look(self) -> Look:
         """Say where the run stands.
@@ -384,10 +394,6 @@ class ExternalRun(SeparateProcess):
             details["changed"] = done["changed"]
         if (length := done.get("length", done.get("step"))) is not None:
             details["length"] = length
-        if length == 0:
-            warnings.append(NO_STEP)
-        if done.get("is_running"):  # `details_for` leaves it out where the user chose the steps
-            details["is_cut_off"] = True
         if self._check is not None:
             if twice := self._folder.appended_in_place(opened):
                 warnings.append(replace(APPENDED_TWICE, subjects=tuple(twice)))

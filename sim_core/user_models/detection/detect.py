@@ -372,7 +372,7 @@ def _steps(
             f"parameters.steps={own}, but simulation.steps={steps}: set only one",
             subjects=("parameters.steps",),
         )
-    return steps or own or 100
+    return steps or own or OPEN
 
 
 def _seeding(kind: Kind, description: Description, *, has_parameter: bool) -> Seeding:

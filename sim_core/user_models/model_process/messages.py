@@ -29,6 +29,7 @@ Task = Literal[
     "short_run",
     "reporters",
     "own_way",
+    "end",
     "spell",
     "objects",
     "script",
@@ -47,6 +48,7 @@ class Request(TypedDict, total=False):
     recorded: Values  # for reporters: all parameters with their plain defaults, and the seeds
     classes: Values
     steps: int
+    is_open: bool  # whether the steps are only a bound, which the model must not know
     collect: Values
     intervention: Values  # its `step`, `apply` and `values`
     isolation: str | None  # without one, `LoadedModel.ask` chooses
@@ -72,6 +74,7 @@ class Request(TypedDict, total=False):
     constants: list[str]
     # Arguments of tasks
     own_way: Values
+    may_get_flag: bool  # see `trials.end`
     words: list[str]  # the names in the model's code
     called: Sequence[str]  # the reporters that the task `reporters` calls
     taken: list[str]  # names that `spell` must avoid
@@ -97,6 +100,7 @@ class Response(TypedDict, total=False):
     done: bool
     length: int
     is_running: bool  # whether the model would go on
+    flag: str | None  # the model's own flag for its end, such as `done`
     changed: list[str]  # by its intervention
     series: dict[str, list[float]]
     units: dict[str, str]
@@ -121,10 +125,9 @@ class Response(TypedDict, total=False):
     # The end of a task
     trial: Values
     collections: int
-    readings: list[Values]
     means: Values
     unseeded: Values  # the function that got no seed, by the file and line of its call
-    found: Values  # by `spell`, `measure`, `intervention`, `reporters`, `objects` or `short_run`
+    found: Values  # by the other tasks
 
 
 class Description(TypedDict, total=False):

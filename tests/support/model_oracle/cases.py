@@ -2,7 +2,7 @@
 
 import hashlib
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from tests.support.model_oracle import parts
@@ -13,6 +13,8 @@ SHAPES = {"function": 24, "class": 31, "script": 13, "constants": 16, "shell": 1
 """A `script` is started by a command. One with `constants`, or a notebook, is named alone."""
 ENDINGS = {"": 60, "running counts": 20, "running": 10, "done": 10}
 """A class ends its run early by `running` or `done`. A `running` that counts ends nothing."""
+LENGTHS = ("stated", "parameter", "asked for")
+"""How a model that never ends gets its steps. One that ends gets none in half of the cases."""
 COLLECTING = ("last", "first", "before a reset")
 STORIES = {
     "run": 18,
@@ -63,6 +65,7 @@ class Case:
     interruption: Interruption | None
     holder: Holder | None
     ending: str
+    length: str
     collects: str
     """When a Mesa model collects in its step."""
 
@@ -83,6 +86,13 @@ class Case:
     @property
     def has_seed_in_file(self):
         return self.holder is not None and self.holder.has_seed
+
+    @property
+    def steps_setting(self):
+        """The value of `simulation.steps`, if the user sets one."""
+        return {"": None, "own end": None, "parameter": "${parameters.days}"}.get(
+            self.length, self.horizon
+        )
 
     @property
     def horizon(self):
@@ -113,6 +123,7 @@ class Case:
             "without a seed": not self.takes_seed,
             f"{self.steps} steps": self.has_steps,
             f"ending: {self.ending}": self.ending,
+            f"length: {self.length}": self.length,
             f"collects {self.collects}": self.collects,
             f"checkpoint.every={self.checkpoint_every}": self.checkpoint_every,
             ">> in the command": self.appends_in_command,
@@ -194,7 +205,7 @@ def compose(seed):
     contents |= {"many files"} if rng.random() < 0.008 else set()
     # A second `run` may see folders and changed files of the first. These two folders get neither.
     lists_all = not runs_twice and rng.random() < 0.6
-    return Case(
+    case = Case(
         seed=seed,
         experiment_seed=experiment_seed,
         shape=shape,
@@ -214,8 +225,19 @@ def compose(seed):
         interruption=interruption,
         holder=holder,
         ending=_weighted(rng, ENDINGS) if shape == "class" else "",
+        length="",
         collects=rng.choice(COLLECTING) if shape == "mesa" else "",
     )
+    return replace(case, length=_length(case))
+
+
+def _length(case):
+    rng = random.Random(f"length {case.seed}")  # its own, so that a seed keeps the rest of its case
+    if case.shape != "class":
+        return "stated" if case.has_steps else ""
+    if case.ending not in ("running", "done"):
+        return rng.choice(LENGTHS)
+    return rng.choice(("stated", "own end"))
 
 
 def _weighted(rng, weights):

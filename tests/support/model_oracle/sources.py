@@ -227,8 +227,10 @@ def _python(case):
     )
     owner = "G." if case.holder and case.holder.kind == "constants of a class" else ""
     seed = _seed(case, owner)
+    parameters = ["seed=0"] if seed == "seed" else []
+    parameters += [f"days={case.steps}"] if case.length == "parameter" else []
     entry = dedent(ENTRIES[case.shape]).format(
-        parameter="seed=0" if seed == "seed" else "",
+        parameter=", ".join(parameters),
         seed=seed,
         seeding="; ".join(f"{GENERATORS[name]}.seed({seed})" for name in shared if case.takes_seed),
         ending=ENDINGS[case.ending].format(steps=case.steps),

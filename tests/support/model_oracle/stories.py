@@ -103,6 +103,8 @@ class Story:
             run_by_hand(case, replicate, self.tree, self.folder / "by-hand" / str(replicate))
             for replicate in range(case.replicates)
         ]
+        if case.length == "asked for":
+            yield from self._ask_for_steps()
         stories = {
             "run": self.run,
             "failure": self.run,
@@ -114,6 +116,11 @@ class Story:
             "edit": self.edit,
         }
         yield from (self.interrupted if case.interruption else stories[case.story])()
+
+    def _ask_for_steps(self):
+        done = self.commands.call([w for w in self.commands.run() if "simulation.steps" not in w])
+        if done.code != 2 or "simulation.steps=N" not in done.err:
+            yield Difference("steps are not asked for", f"exit code {done.code}: {done.err}")
 
     def run(self):
         yield from self._finish("run", self.commands.run())

@@ -51,10 +51,10 @@ class Commands:
             "isolation": os.environ.get(ISOLATION),
             "executor": case.executor,
             "executor.num_cpus": 2 if case.executor == "processes" else None,
-            "simulation.steps": case.horizon if case.has_steps else None,
+            "simulation.steps": case.steps_setting,
             "checkpoint.every": case.checkpoint_every,
-            "stop_when": "done" if case.ending == "done" else None,
-            # What the warning advises when the trial could not tell.
+            "stop_when": "done" if (case.ending, case.length) == ("done", "stated") else None,
+            # The trial cannot tell, because it stops before the program.
             "collect.again": "true" if case.collects == "first" and case.starts_a_program else None,
             **(case.holder.overrides if case.holder else {}),
         }

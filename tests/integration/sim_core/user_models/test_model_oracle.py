@@ -45,6 +45,7 @@ def test_seeds_include_each_kind_of_model_and_each_story():
     edited = [case for case in chosen if case.holder]
     assert {case.story for case in chosen} == set(cases.STORIES)
     assert {case.ending for case in chosen} == set(cases.ENDINGS)
+    assert {case.length for case in chosen} == {"", "own end", *cases.LENGTHS}
     assert {case.collects for case in chosen} >= {"first", "before a reset"}
     assert {case.holder.kind for case in edited} == set(holders.FORMATS)
     assert {case.shape for case in edited} >= set(cases.SHAPES) - {"mesa"}
