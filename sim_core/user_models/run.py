@@ -48,6 +48,7 @@ from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Prog
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.chance import may_draw_nothing
 from quorumlab.sim_core.user_models.detection.detect import with_binding
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
@@ -326,6 +327,7 @@ class ExternalRun(SeparateProcess):
         return replace(
             saved,
             parts=parts,
+            draws_nothing=self._draws_nothing(response),
             may_branch=self._warm_up.may_branch(opened, saved.step),
             why_started_over=self._why_started_over,
             inputs=dict(self._folder.manifest),
@@ -351,6 +353,8 @@ class ExternalRun(SeparateProcess):
         is_lasting = self._binding.kind == "program" or "holds_files" in done
         collected = self._folder.at_end(opened, is_lasting=is_lasting)
         details: Details = {"seed": self._seed, "used": self._folder.used}
+        if self._draws_nothing(done):
+            details["draws_nothing"] = True
         if source := done.get("source"):
             details["source"] = source
         if (mesa_seed := done.get("mesa_seed")) is not None:
@@ -405,6 +409,11 @@ class ExternalRun(SeparateProcess):
         distinct = {str(each): each for each in warnings}.values()
         stored = [each if isinstance(each, str) else each.to_json() for each in distinct]
         return details | {"warnings": stored} if stored else details, collected
+
+    def _draws_nothing(self, response: Response) -> bool:
+        """Return whether the run has drawn no random number, also before it was resumed."""
+        was_cleared = self._saved.draws_nothing or not self._saved.step
+        return was_cleared and "draws_nothing" in response and may_draw_nothing(self._settings)
 
     def _request(self, resume: Values | None = None, *, saves: bool = False) -> Request:
         options = self._options

@@ -113,6 +113,7 @@ class Response(TypedDict, total=False):
     tables: dict[str, str]  # CSV files
     empty_tables: list[str]
     mesa_seed: int | None
+    draws_nothing: bool  # also in a checkpoint; see `draws`
     warnings: list[Any]
     opened: Values  # the files that it has used, see `opened.report`
     holds_files: bool
