@@ -40,8 +40,8 @@ from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import (
     Workspace,
-    open_workspace,
     read_ledger_settings,
+    usable_workspace,
 )
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.execution.shared_ray import find_shared_ray
@@ -223,7 +223,7 @@ def check_machine(folder: Path) -> Iterator[CheckResult]:
     yield _check_free_space("memory", memory, 3 * GIGABYTE // 10, advice)
     place = next(path for path in (folder, *folder.parents) if os.access(path, os.F_OK))
     try:
-        open_workspace(place)
+        usable_workspace(place)
     except WorkspaceError as error:
         yield CheckResult("disk", "problem", str(error))
     else:

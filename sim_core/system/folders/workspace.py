@@ -30,6 +30,14 @@ UNFINISHED = re.compile(
 )
 """The path of a file while `write_whole` writes it, and some names that it had up to release 0.5.0. If one
 of those has only letters or only digits at its end, it may be a user's, such as `.config.yaml.template`."""
+OWN_NAME = re.compile(
+    r"archive|benchmarks|checkpoints|deliveries|drivers|experiments|flow_runs|jobs|logs|mlartifacts"
+    r"|prefect-ui|profiles|replaced|run_files|versions"
+    r"|\.?(clean-up|identity|ledger|mlflow|prefect|ray|services)\.(.*\b)?"
+    r"(db(-\w+)?|json|lock|password|token|running-\w+)"
+    r"|\.quorumlab-.*|\.DS_Store"
+)
+"""The names that quorumlab gives to the entries of a workspace, and the file that macOS adds."""
 _MAY_WRITE: ContextVar[Callable[[Path, Path], bool]] = ContextVar(
     "may_write", default=lambda *_: True
 )
@@ -67,7 +75,27 @@ class Workspace:
 
 
 def open_workspace(folder: Path) -> Workspace:
-    """Return a workspace, creating it if necessary.
+    """Return a workspace, creating it if necessary, and keep it out of git.
+
+    Raises:
+        WorkspaceError: it cannot be created, written or locked.
+    """
+    workspace = usable_workspace(folder)
+    rules = workspace.folder / ".gitignore"
+    if not os.path.lexists(rules) and _is_only_a_workspace(workspace.folder):
+        write_whole(rules, "*\n")
+    return workspace
+
+
+def _is_only_a_workspace(folder: Path) -> bool:
+    """Return whether a folder has nothing of the user's, as it has with `workspace=.`."""
+    if Path.cwd().is_relative_to(folder.resolve()):
+        return False
+    return all(OWN_NAME.fullmatch(path.name) for path in folder.iterdir())
+
+
+def usable_workspace(folder: Path) -> Workspace:
+    """Check that a folder can hold a workspace. It is created if necessary, and gets no file.
 
     Raises:
         WorkspaceError: it cannot be created, written or locked.

@@ -14,9 +14,39 @@ from quorumlab.sim_core.system.folders.workspace import (
 )
 
 
+@pytest.mark.parametrize(
+    ("names", "is_ignored"),
+    [
+        ((), True),
+        (("ledger.db", "ledger.db-wal", "ledger.schema-3.db", "prefect.password", "logs"), True),
+        (("ledger.db", "model.py"), False),
+        (("ledger.db", "ray.py"), False),
+        ((".git",), False),
+    ],
+)
+def test_git_ignores_a_workspace_unless_it_has_files_of_the_user(tmp_path, names, is_ignored):
+    for name in names:
+        (tmp_path / name).touch()
+    open_workspace(tmp_path)
+    rules = [file.read_text() for file in tmp_path.glob(".gitignore")]
+    assert rules == (["*\n"] if is_ignored else [])
+
+
+def test_git_does_not_ignore_the_current_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    open_workspace(Path())
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_rules_of_the_user_for_git_stay(tmp_path):
+    (tmp_path / ".gitignore").write_text("*.db")
+    open_workspace(tmp_path)
+    assert (tmp_path / ".gitignore").read_text() == "*.db"
+
+
 def test_workspace_is_made_if_it_is_missing_and_exists_once_it_has_a_ledger(tmp_path: Path):
     workspace = open_workspace(tmp_path / "new" / "folder")
-    assert list(workspace.folder.iterdir()) == []
+    assert [path.name for path in workspace.folder.iterdir()] == [".gitignore"]
     with pytest.raises(WorkspaceError, match=r"ledger\.db"):
         existing_workspace(workspace.folder)
     workspace.database.write_bytes(b"")
