@@ -18,7 +18,6 @@ from quorumlab.sim_core.system.folders.result_folder import VERDICT
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.mlflow.client import patiently
-from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES
 from quorumlab.tasks.mlflow.descriptions import describe_experiment
 from quorumlab.tasks.mlflow.job import Published, Written, job_of
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
@@ -145,18 +144,7 @@ def _publish(
 
 
 def _run_ids_by_label(session: Session, outcome: Outcome, published: Published) -> dict[str, str]:
-    """Return the MLflow run ID of each point, and report any results that MLflow did not get."""
-    labels = outcome.results.labels
-    if len(published.points) == MAX_POINTS < len(labels):
-        session.listener.note(
-            f"MLflow gets the first {MAX_POINTS:,} of {len(labels):,} points. All are in summary.json"
-        )
-    n_runs = len(outcome.results.records)
-    if session.config.tracking.replicates and published.points and n_runs > MAX_REPLICATES:
-        session.listener.note(
-            f"MLflow gets at most {MAX_REPLICATES:,} of the {n_runs:,} replicates as separate "
-            "runs. All are in runs.parquet"
-        )
+    """Return the MLflow run ID of each point, and warn about files that MLflow did not get."""
     if published.problems:
         session.warn(published.problems[0])
-    return published.points or dict.fromkeys(labels, published.whole)
+    return published.points or dict.fromkeys(outcome.results.labels, published.whole)

@@ -15,7 +15,6 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
-from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -53,10 +52,6 @@ from quorumlab.tasks.outcome import Outcome
 if TYPE_CHECKING:
     import pandas as pd
 
-MAX_POINTS = 1_000
-"""Maximum number of points that get an MLflow run. The experiment's tables have all points."""
-MAX_REPLICATES = 100_000
-"""Maximum number of replicates that get an MLflow run when `tracking.replicates` is set."""
 LINES_AT_ONCE = 2_000
 WHOLE = "experiment"
 """The subject of the MLflow run that represents the whole experiment."""
@@ -165,7 +160,6 @@ def contents_of(
     settings = settings_of({index: records[0] for index, records in ended.items()})
     started = {STARTED: time.strftime("%b %d %Y %H:%M:%S", time.localtime(experiment.created_at))}
     params = {index: point_settings.params | started for index, point_settings in settings.items()}
-    shown = list(ended.items())[:MAX_POINTS]
     source_of = _sources(experiment, workspace.folder)
     conclusion = outcome.conclusion
     whole = partial(
@@ -187,7 +181,7 @@ def contents_of(
     keys = metric_keys(results)
     tables = _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
-    point_curves = _Curves(steps_of, [records for _, records in shown], rows)
+    point_curves = _Curves(steps_of, list(ended.values()), rows)
     first_metric = first_result(results.meanings.main(keys), results.records[0])
     measured = conclusion.outcomes or results
     keys_by_outcome = _outcome_keys(measured) or outcome_keys(filter(None, [first_metric]))
@@ -209,10 +203,9 @@ def contents_of(
             lacks_runs=index in incomplete,
             note=with_error(own_parameters(params[index]), first_error(records)),
         )
-        for number, (index, records) in enumerate(shown)
+        for number, (index, records) in enumerate(ended.items())
     ]
-    all_replicates = ((point, record) for point in points if replicates for record in point.records)
-    runs = list(islice(all_replicates, MAX_REPLICATES))
+    runs = [(point, record) for point in points if replicates for record in point.records]
     replicate_curves = _Curves(steps_of, [[record] for _, record in runs], rows)
     nested = [
         _replicate_content(*run, keys, partial(replicate_curves.values, n))

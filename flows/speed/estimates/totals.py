@@ -27,7 +27,6 @@ from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.tasks.execution.capacity import n_workers
 from quorumlab.tasks.execution.open_executor import worth_starting
-from quorumlab.tasks.mlflow.content import MAX_POINTS
 
 
 class Cost(NamedTuple):
@@ -205,7 +204,7 @@ def _overhead(config: ExperimentConfig, plan: Plan, workers: int, n_values: floa
         (MLFLOW, is_tracked),
         (RAY, workers > 0 and executor.startswith("ray")),
         (WORKER, 0 if executor == "inline" else workers),
-        (PUBLISHED_POINT, min(len(plan.labels), MAX_POINTS) if is_tracked else 0),
+        (PUBLISHED_POINT, len(plan.labels) if is_tracked else 0),
     )
 
 

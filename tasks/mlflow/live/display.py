@@ -8,7 +8,6 @@ import time
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import cached_property
-from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -41,7 +40,6 @@ from quorumlab.tasks.mlflow.completion import (
     live_tags,
 )
 from quorumlab.tasks.mlflow.content import (
-    MAX_POINTS,
     Content,
     outline_of_point,
     outline_of_whole,
@@ -158,8 +156,8 @@ class Display:
         points = self._tally.points
         shown = {
             index: point
-            for index, point in islice(points.items(), MAX_POINTS if self._tally.has_means else 0)
-            if not point.is_published
+            for index, point in points.items()
+            if self._tally.has_means and not point.is_published
         }
         self._waiting = {index: None for index in self._waiting if index in shown}
         due = list(self._waiting | {index: None for index in shown if index not in self._sent})

@@ -18,7 +18,7 @@ from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings, from_json
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.text.escaping import mlflow_keys
-from quorumlab.tasks.mlflow.content import MAX_POINTS, RANGES
+from quorumlab.tasks.mlflow.content import RANGES
 from quorumlab.tasks.mlflow.curves import BOUNDS
 from quorumlab.tasks.mlflow.descriptions import error_of_run
 
@@ -104,7 +104,7 @@ class Tally:
         return {name: keys[name] for name in replace(self._meanings, named=named).main(keys)}
 
     def _is_in_mean(self, row: RunRow) -> bool:
-        return self.has_means and row.point < MAX_POINTS and row.state == State.FINISHED
+        return self.has_means and row.state == State.FINISHED
 
     def _count(self, row: RunRow) -> None:
         point = self.points[row.point]

@@ -25,7 +25,6 @@ from quorumlab.sim_core.user_models.model_process.checkpoints import state_file
 from quorumlab.sim_core.user_models.model_process.reading import kept_tables, report, text
 from quorumlab.sim_core.user_models.outputs import MAX_ENDS
 from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
-from quorumlab.tasks.mlflow import content
 from tests.support.docs.pages import ROOT
 
 UNITS = {"": 1, " KiB": 2**10, " MiB": 2**20, " GiB": 2**30}
@@ -63,7 +62,6 @@ def test_page_has_the_limits_of_the_code() -> None:
         ],
         "An archive, when unpacked": [container.MAX_MEGABYTES, container.MAX_ENTRIES],
         "An experiment": [LimitsConfig().max_runs],
-        "The points of an experiment in MLflow": [content.MAX_POINTS],
         "A run": [run_row.MAX_STEPS],
         "A network": [bound(SimulationConfig, key) for key in ("nodes", "flows_per_node")],
         "The time of a network's run": [LimitsConfig().max_seconds, model.MAX_FLOWS_PER_SECOND],

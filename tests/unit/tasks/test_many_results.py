@@ -59,7 +59,7 @@ def _walk_in_small_parts(monkeypatch):
 
 
 @contextmanager
-def simulated(folder, replicates):
+def simulated(folder, replicates, points=POINTS):
     """Yield the session of an experiment whose runs are in the ledger."""
     config = model_registry.experiment_config(
         {
@@ -74,7 +74,7 @@ def simulated(folder, replicates):
         }
     )
     with open_session("walks", config) as session:
-        simulate(session, register(session, plan_experiment(config, POINTS)))
+        simulate(session, register(session, plan_experiment(config, points)))
         yield session
 
 
@@ -143,16 +143,20 @@ def test_publisher_gets_the_job_with_each_record_once(tmp_path):
     assert list(map(id, whole.records)) == list(map(id, first.records + second.records))
 
 
-def test_table_of_a_point_has_one_heading_and_replicates_in_mlflow_are_limited(
-    tmp_path, monkeypatch
-):
-    monkeypatch.setattr(content, "MAX_REPLICATES", 3)
+def test_mlflow_gets_every_point_of_a_large_sweep(tmp_path):
+    points = [Point(label=f"drift-{n}", settings={"walk": {"drift": n}}) for n in range(1_001)]
+    with simulated(tmp_path, 1, points) as session:
+        job = job_of(session, read_results(session, None), list)
+    assert [each.name for each in job.contents] == [*(point.label for point in points), "walks"]
+
+
+def test_table_of_a_point_has_one_heading(tmp_path):
     with simulated(tmp_path, 45) as session:
         outcome = read_results(session, None)
         found = content.contents_of(
             outcome, session.experiment(), session.workspace, list, replicates=True
         )
-    assert Counter(each.kind for each in found) == {"point": 2, "replicate": 3, "experiment": 1}
+    assert Counter(each.kind for each in found) == {"point": 2, "replicate": 90, "experiment": 1}
     head, *lines = (line.split(",") for line in found[1].texts()["replicates.csv"].splitlines())
     assert [line[head.index("replicate")] for line in lines] == list(map(str, range(45)))
     assert {line[head.index("label")] for line in lines} == {"drift-1"}

@@ -203,16 +203,10 @@ def test_changed_points_are_replaced_and_others_stay(folder: Path) -> None:
     assert left == {each.info.run_id for each in published(folder)}
 
 
-def test_verdicts_come_first_and_a_note_names_the_points_left_out(
-    folder: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    for module in ("mlflow.content", "publish"):
-        monkeypatch.setattr(f"quorumlab.tasks.{module}.MAX_POINTS", 1)
+def test_verdicts_come_first(folder: Path) -> None:
     done = call("run", "-m", *SMALL, "output.tables=true", f"workspace={folder}")
     before, _, after = done.out.partition("writing results")
     assert ("Compared with" in before, "Compared with" in after) == (True, False)
-    assert "MLflow gets the first 1 of 2 points" in done.out
-    assert content(folder).keys() == {"mine", "none"}
 
 
 class KilledError(BaseException):
