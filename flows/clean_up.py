@@ -243,17 +243,19 @@ def _unused_versions(ledger: Ledger) -> list[Path]:
 
     Recent files are excluded, because an experiment may be about to register them.
     """
-    return VersionStore(ledger.workspace).unused(versions_in_use(ledger), before=time.time() - HOUR)
+    return VersionStore(ledger.workspace).unused(
+        _versions_in_use(ledger), before=time.time() - HOUR
+    )
 
 
-def versions_in_use(ledger: Ledger) -> set[str]:
+def _versions_in_use(ledger: Ledger) -> set[str]:
     """Return the project versions that jobs and experiments use.
 
     This includes the versions that an experiment used before it was extended.
     """
     current = ledger.experiments()
     earlier = filter(None, (earlier_experiment(ledger, experiment.name) for experiment in current))
-    versions = frozen_in([*current, *earlier])
+    versions = _frozen_in([*current, *earlier])
     if (ledger.workspace / JOBS).exists():
         from quorumlab.flows.slurm.jobs import versions_of_jobs
 
@@ -261,7 +263,7 @@ def versions_in_use(ledger: Ledger) -> set[str]:
     return versions
 
 
-def frozen_in(experiments: Sequence[Experiment]) -> set[str]:
+def _frozen_in(experiments: Sequence[Experiment]) -> set[str]:
     """Return the versions of the user's project that the given experiments run."""
     settings = [
         values

@@ -15,7 +15,6 @@ import hashlib
 import json
 import os
 import re
-import time
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -114,14 +113,6 @@ class VersionStore:
         except WorkspaceError:  # a damaged record may need any of them
             return []
         return [path for path in stored if path.stem not in needed]
-
-    def remove(self, frozen_ids: set[str]) -> None:
-        """Delete versions, with the files that no other stored version has."""
-        stored = {path.stem for path in self.folder.glob("*.json")}
-        own = {f.sha256 for each in frozen_ids & stored for f in self.version(each).files.values()}
-        for path in self.unused(stored - frozen_ids, before=time.time()):
-            if path.stem in own or path.stem in frozen_ids:
-                path.unlink(missing_ok=True)
 
     def root_of(self, version: Version) -> Path:
         """Return where a version's project is now: it may have moved, with the workspace in it."""

@@ -78,7 +78,6 @@ from quorumlab.tasks.mlflow.job import Job, Published, Written
 from quorumlab.tasks.mlflow.list_names import listed_names, show_names
 from quorumlab.tasks.mlflow.old_views import delete_view
 from quorumlab.tasks.mlflow.owner import (
-    BEGAN,
     CONTENT,
     EXPERIMENT,
     FIRST_RELEASE,
@@ -365,8 +364,6 @@ def delete_published(
     ledger: Ledger,
     experiment: Experiment,
     workspace: Path,
-    *,
-    is_for_good: bool = False,
 ) -> int:
     """Delete an experiment's MLflow runs.
 
@@ -378,8 +375,6 @@ def delete_published(
         ledger: The workspace's ledger.
         experiment: The experiment's row in the ledger.
         workspace: The workspace folder.
-        is_for_good: Whether to also remove the deleted runs permanently from the workspace's MLflow
-            database.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
@@ -398,21 +393,8 @@ def delete_published(
                 end_run(client, run)
             _delete(client, owned_runs, workspace)
             delete_view(client, group, owner, is_name_shared=len(owned_runs) < len(same_name_runs))
-            if is_for_good and owner.is_local:
-                _purge(client, group, owner)
             return len(same_name_runs) - len(owned_runs)
     return 0
-
-
-def _purge(client: MlflowClient, group: str, owner: Owner) -> None:
-    """Remove the rows of an experiment's deleted runs, as `mlflow gc` does for all deleted runs."""
-    from mlflow.entities import ViewType
-
-    store = client._tracking_client.store  # noqa: SLF001
-    run_filter = f"tags.`{BEGAN}` = '{owner.tags[BEGAN]}'"
-    while runs := client.search_runs([group], run_filter, ViewType.DELETED_ONLY):
-        for run in runs:
-            store._hard_delete_run(run.info.run_id)  # noqa: SLF001
 
 
 def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:

@@ -7,7 +7,6 @@ include the workspace, and usually do not include the experiment's name.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import islice
@@ -16,11 +15,10 @@ from typing import Any
 from uuid import UUID
 
 from prefect.client.orchestration import SyncPrefectClient, get_client
-from prefect.client.schemas.filters import ArtifactFilter, FlowFilter, FlowRunFilter
+from prefect.client.schemas.filters import FlowFilter, FlowRunFilter
 from prefect.client.schemas.objects import FlowRun, StateType
 from prefect.client.schemas.sorting import FlowRunSort
 from prefect.context import FlowRunContext
-from prefect.exceptions import ObjectNotFound
 from prefect.states import AwaitingRetry, Cancelled, Completed, Crashed, Failed
 
 from quorumlab.sim_core.system.folders.workspace_identity import (
@@ -252,18 +250,3 @@ def correct(record: Record, state: str) -> None:
                 client.set_flow_run_state(run, Crashed(message=REASON), force=True)
         if state == "scheduled":
             client.set_flow_run_state(outer, AwaitingRetry(message=REASON), force=True)
-
-
-def delete_flow_runs(ids: Sequence[str]) -> None:
-    """Delete flow runs with their artifacts. The server deletes their tasks and logs.
-
-    Raises:
-        httpx.HTTPError: the server does not respond.
-    """
-    artifact_filter = ArtifactFilter.model_validate({"flow_run_id": {"any_": list(ids)}})
-    with get_client(sync_client=True) as client:
-        for artifact in client.read_artifacts(artifact_filter=artifact_filter):
-            client.delete_artifact(artifact.id)
-        for run in ids:
-            with suppress(ObjectNotFound):  # the user has already deleted it
-                client.delete_flow_run(UUID(run))

@@ -87,7 +87,7 @@ def delete_named(
         if ask is not None and not ask(f"delete {name} ({state})?"):
             console.print("nothing was deleted")
             return
-        delete_parts(workspace, ledger, name, experiment, console)
+        _delete_parts(workspace, ledger, name, experiment, console)
         console.print(f"[green]deleted[/] {name}")
         if kept:
             console.print(for_terminal(f"kept {kept}"), soft_wrap=True)
@@ -126,14 +126,12 @@ def _planned_removals(ledger: Ledger, name: str, place: Path) -> list[Removal]:
     return [removal for removal in removals if removal.n]
 
 
-def delete_parts(
+def _delete_parts(
     workspace: Workspace,
     ledger: Ledger,
     name: str,
     experiment: Experiment | None,
     console: Console,
-    *,
-    is_for_good: bool = False,
 ) -> None:
     """Delete all parts of an experiment.
 
@@ -145,12 +143,10 @@ def delete_parts(
         name: The name of the experiment.
         experiment: The experiment's ledger row, or None if only a folder or a job is left.
         console: Where to print notes and warnings.
-        is_for_good: Delete the runs permanently from the workspace's local MLflow, instead of
-            marking them as deleted.
     """
     revoke_claims(ledger, name)
     if experiment is not None:
-        _delete_from_mlflow(workspace, ledger, experiment, console, is_for_good=is_for_good)
+        _delete_from_mlflow(workspace, ledger, experiment, console)
     ResultFolder(workspace.experiment(name)).remove()
     for job in jobs_of(workspace.folder, name):
         if not job.is_active():
@@ -172,8 +168,6 @@ def _delete_from_mlflow(
     ledger: Ledger,
     experiment: Experiment,
     console: Console,
-    *,
-    is_for_good: bool,
 ) -> None:
     """Delete the experiment's runs from its MLflow server and the local MLflow. Warn on failure."""
     places = []
@@ -189,9 +183,7 @@ def _delete_from_mlflow(
 
     for tracking in places:
         try:
-            n_left = delete_published(
-                tracking, ledger, experiment, workspace.folder, is_for_good=is_for_good
-            )
+            n_left = delete_published(tracking, ledger, experiment, workspace.folder)
         except (ServiceUnavailable, ConfigurationError) as error:
             console.print(f"[yellow]MLflow runs not deleted:[/] {escape(str(error))}")
         else:

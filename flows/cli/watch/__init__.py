@@ -2,8 +2,7 @@
 
 A *round* is one ordinary experiment. `loop.py` runs all rounds in one process, so libraries are
 imported only once. `inputs.py` decides which files to watch, and `saves.py` detects when one of
-them is saved. `made.py` deletes the experiments of intermediate rounds, so that hours of editing do
-not fill the workspace.
+them is saved. Every round's experiment stays until the user deletes it with `clean`.
 
 For example, the user saves `model.py` while a round is running. The round stops, since its results
 would be out of date, and the next round begins. This package does not decide which runs are

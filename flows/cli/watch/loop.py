@@ -8,7 +8,6 @@ MLflow broken for the next round.
 from __future__ import annotations
 
 import gc
-import os
 import time
 from collections.abc import Callable
 from functools import partial
@@ -18,7 +17,6 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.cli.watch.inputs import SOURCES, Inputs, plugin_files
-from quorumlab.flows.cli.watch.made import MadeExperiments
 from quorumlab.flows.cli.watch.saves import COST, Saves
 from quorumlab.flows.config.search_path import in_project, noting_files
 from quorumlab.flows.launch import keeping_old, launch_study
@@ -34,7 +32,6 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -49,8 +46,7 @@ from quorumlab.tasks.report.figure_functions import FUNCTIONS
 from quorumlab.tasks.session import Session
 
 Compose = Callable[[], tuple[ExperimentConfig, list[Point]]]
-OPENING = "--watch runs again after each save. It keeps only the first experiment and the last two."
-STORES_EVENTS = "PREFECT_SERVER_SERVICES_EVENT_PERSISTER_ENABLED"
+OPENING = "--watch runs again after each save. It keeps every experiment."
 
 
 class Saved(Interrupted):
@@ -65,8 +61,6 @@ class _Round(Terminal):
     ) -> None:
         super().__init__(console, explains=not printed_notes)
         self.session: Session | None = None
-        self.flow_run: str | None = None
-        self.has_answer = False
         self.notes = set[str]()
         self._saves = saves
         self._inputs = inputs
@@ -81,10 +75,6 @@ class _Round(Terminal):
 
     def registered(self, session: Session) -> None:
         self.session = session
-        if session.config.orchestrator.kind == "prefect":
-            from prefect.runtime import flow_run
-
-            self.flow_run = flow_run.id
         super().registered(session)
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
@@ -99,7 +89,6 @@ class _Round(Terminal):
         self._saves.watch(self._inputs.places)
         self.expect_no_save()
         self._inputs.count_restart([])
-        self.has_answer = bool(outcome.counts[State.FINISHED])
         self.key = outcome.key
         super().compared(outcome)
 
@@ -117,7 +106,6 @@ class Watch:
         self._console = console
         self._saves = Saves()
         self._inputs = Inputs()
-        self._made = MadeExperiments()
         self._printed_notes: set[str] = set()
         self._last: tuple[object, str, object] | None = None
         """The settings, the key and the figures' files of the last round, if it has finished."""
@@ -130,15 +118,11 @@ class Watch:
         Raises:
             UserError: a source file of a plug-in was saved. Plug-ins cannot be reloaded.
         """
-        # Prefect's events cannot be deleted with their flow run, and would pile up.
-        os.environ.setdefault(STORES_EVENTS, "false")
         self._console.print(OPENING, style="dim")
         try:
             with spare_workers() as start_workers:
                 while True:
                     is_over = self._run_round()
-                    if is_over:
-                        self._made.thin_out(self._console)
                     start_workers(self._preparations)
                     for prepare in self._preparations:
                         prepare()
@@ -153,8 +137,6 @@ class Watch:
                         return
         finally:
             close_spares()
-            if names := self._made.names():
-                self._console.print(for_terminal(f"kept: {', '.join(names)}"))
 
     def _announce_save(self, saved: list[Path]) -> None:
         if plugins := sorted(plugin_files().intersection(saved)):
@@ -173,7 +155,6 @@ class Watch:
         round ended or failed.
         """
         self._saves.begin()
-        self._made.begin_round()
         forget_held()
         terminal = _Round(self._console, self._saves, self._inputs, self._printed_notes)
         try:
@@ -187,12 +168,6 @@ class Watch:
             if (session := terminal.session) is not None:
                 self._preparations = _preparations(session.config)
                 self._has_functions = bool(session.config.figure_functions)
-                self._made.add(
-                    session.workspace.folder,
-                    session.name,
-                    terminal.flow_run,
-                    has_answer=terminal.has_answer,
-                )
         return True
 
     def _launch(self, terminal: _Round) -> None:

@@ -32,7 +32,7 @@ PRIVATE_USE = {
     "great-expectations": "`ExpectationConfiguration`, and the identifiers of its stores in tasks/validation",
     "mesa": "patches of `collect` and `Model`, and the names in the worker's reading/mesa_names.py",
     "hydra-core": "its file source, override parser and error texts in flows/config",
-    "mlflow": "the paths in its tables, its view tags, links, `_hard_delete_run`, error texts and the response behind an error in tasks/mlflow; the variables and the application of its server in flows/services",
+    "mlflow": "the paths in its tables, its view tags, links, error texts and the response behind an error in tasks/mlflow; the variables and the application of its server in flows/services",
     "numba": "`numba.np.arraymath`, which workers load without SciPy; the state of its generators in the worker",
     "optuna": "the generation of a trial in sim_core/methods/search/sampler.py",
     "prefect": (

@@ -1,7 +1,6 @@
 """`run --watch` as a real process. The model adds up one digit from each of its files."""
 
 import json
-import re
 import signal
 import sqlite3
 import time
@@ -114,37 +113,26 @@ def test_each_kind_of_save_gives_a_new_answer(project):
     save("helper.py", "7, 600", "8, 0")
     until(process)
     assert "10 * outside + }" in end(process), "the line of the syntax error"
-    assert sums(project) == [11111, 23456, 28456]
+    assert sums(project) == [11111, 21111, 23111, 23411, 23451, 23456, None, 28456]
 
 
-def test_it_deletes_all_parts_of_its_own_experiments_and_no_others(project, prefect_api):
-    assert project.run(*RUN, *ALONE, "parameters.a=2").returncode == 0
+def test_every_round_stays_in_the_ledger_and_in_mlflow_and_prefect(project, prefect_api):
     project.environment["PREFECT_API_URL"] = prefect_api
-    until(
-        process := project.start(
-            *RUN, "validation=off", "executor=inline", "output.tables=false", "--watch"
-        )
-    )
-    for name, old, new in [
-        ("conf/study/s.yaml", 1, 2),
-        *(("data.txt", k, k + 1) for k in (1, 2, 3, 4)),
-    ]:
-        save(name, str(old), str(new))
+    quick = ("validation=off", "executor=inline", "output.tables=false")
+    until(process := project.start(*RUN, *quick, "--watch"))
+    for digit in (1, 2, 3):
+        save("data.txt", str(digit), str(digit + 1))
         until(process)
-        if sums(project)[-1] == 21211:
-            assert project.run(*RUN, *ALONE).returncode == 0
     end(process)
-    assert sums(project) == [21111, 11111, 21211, 21411, 21511]
+    assert sums(project) == [11111, 11211, 11311, 11411]
+    experiments = {*project.query("SELECT name FROM experiment")}
     with closing(sqlite3.connect("workspace/mlflow.db")) as mlflow:
         names = mlflow.execute("SELECT value FROM tags WHERE key = 'quorumlab.experiment'")
-        assert {*names} == {*project.query("SELECT name FROM experiment")}
+        assert {*names} == experiments
     flows = call_prefect(
         f"{prefect_api}/flow_runs/filter", json={"flow_runs": {"name": {"like_": "s-"}}}
     )
-    own = [each for each in flows.json() if re.fullmatch("s-[0-9a-f]{8}", each["name"])]
-    assert len(own) == 5
-    stored = {path.read_text() for path in Path("workspace/versions/files").iterdir()}
-    assert stored & {*"12345"} == {*"1245"}
+    assert {(each["name"],) for each in flows.json()} >= experiments
 
 
 LIBRARY = """
