@@ -22,7 +22,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import lru_cache, partial
@@ -56,8 +56,10 @@ from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offer
 from quorumlab.sim_core.compat.keys import allow_old_key
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.arithmetic import FormulaError
+from quorumlab.sim_core.model_interface.lengths import STEPS, tied_parameter
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
+from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.formulas import RESOLVER, calculated, for_omegaconf
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.schema import copied
@@ -152,6 +154,8 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     values = _replace_in_strings(composition.values, "${hydra:", "${hydra.")
     # The overrides of a study's points are resolved later, in each point.
     points = {key: values.pop(key) for key in ("points",) if key in values}
+    if _ties_steps_to_a_default(texts, values):  # escaped, so that the model gets the reference
+        values["simulation"]["steps"] = "\\" + texts[STEPS]
     refuse_large_interpolations(values)
     if not OmegaConf.has_resolver("calc"):  # keep a `calc` resolver of the calling program
         values = _with_formulas(values)
@@ -165,6 +169,13 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     if job:
         resolved["hydra"] = {"job": _resolve_keys(config.hydra.job, job)}
     return resolved | {key: composition.values[key] for key in points}
+
+
+def _ties_steps_to_a_default(texts: Mapping[str, str], values: Values) -> bool:
+    """Return whether the steps are a parameter that is not set, and nothing else depends on them."""
+    key = tied_parameter(texts.get(STEPS))
+    is_source = any(STEPS in text for text in texts.values())
+    return key is not None and not is_source and part_at(values, key) is ABSENT
 
 
 def _resolve_keys(config: Any, keys: Iterable[str]) -> Values:

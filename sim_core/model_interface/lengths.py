@@ -13,11 +13,13 @@ the run has ended. Such an *open run* has the horizon `OPEN`:
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Capability
 
+STEPS = "simulation.steps"
 OPEN = 9_999_991
 """A horizon within the ledger's limits that nobody would choose. It is stored, so it never changes."""
 
@@ -30,6 +32,18 @@ def stored_steps(steps: int, details: Mapping[str, Any] | None) -> int:
     """
     length = (details or {}).get("length")
     return max(1, length) if steps == OPEN and isinstance(length, int) else steps
+
+
+def tied_parameter(steps: object) -> str | None:
+    """Return the key of the parameter that a value of `simulation.steps` refers to.
+
+    Hydra does not know a model's defaults, so such a reference may reach the model unresolved.
+
+    >>> tied_parameter("${parameters.days}"), tied_parameter(100)
+    ('parameters.days', None)
+    """
+    found = re.fullmatch(r"\$\{(parameters\.[\w.]+)\}", str(steps))
+    return found[1] if found else None
 
 
 def horizon_in_words(steps: int) -> str:

@@ -43,13 +43,14 @@ from quorumlab.sim_core.model_interface.capabilities import (
     Sizing,
 )
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, digest_records
-from quorumlab.sim_core.model_interface.lengths import OPEN, OwnLength
+from quorumlab.sim_core.model_interface.lengths import OPEN, STEPS, OwnLength, tied_parameter
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.shared_forks import SharedForks
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
+from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.user_models.branching import ExternalBranching
@@ -174,7 +175,7 @@ class External(
                 "model=external needs a model. Pass --model FILE.py:NAME", subjects=("model",)
             )
         values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
-        values = with_relative_reporters(values)
+        values = _with_tied_steps(with_relative_reporters(values))
         section = completed_section(values)
         values.pop(SECTION, None)
         values |= {SECTION: section} if section else {}
@@ -399,11 +400,23 @@ def offered_parameters(values: dict[str, Any]) -> dict[str, Any]:
     return default_parameters(given, loaded_model_of(given)) | given.parameters
 
 
+def _with_tied_steps(values: dict[str, Any]) -> dict[str, Any]:
+    """Return values in which steps that refer to a parameter have that parameter's default."""
+    key = tied_parameter(values["simulation"]["steps"])
+    if key is None:
+        return values
+    steps = part_at({"parameters": offered_parameters(values)}, key)
+    if steps is ABSENT or steps is None:
+        raise ConfigurationError(f"Interpolation key '{key}' not found. Set {key}", key=STEPS)
+    return values | {"simulation": values["simulation"] | {"steps": steps}}
+
+
 def _settings_in(values: dict[str, Any]) -> ExternalSettings:
     """Return the user's settings among composed values, in which the steps may still be open."""
     given = {key: values[key] for key in ExternalSettings.model_fields.keys() & values.keys()}
     simulation = values["simulation"]
-    steps = OPEN if simulation["steps"] is None else simulation["steps"]
+    is_open = simulation["steps"] is None or tied_parameter(simulation["steps"])
+    steps = OPEN if is_open else simulation["steps"]
     given |= {"parameters": given_parameters(values["parameters"]), "binding": None}
     return validated(ExternalSettings, given | {"simulation": simulation | {"steps": steps}})
 
