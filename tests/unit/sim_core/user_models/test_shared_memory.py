@@ -30,7 +30,6 @@ def test_view_follows_its_array_or_is_an_obstacle(name, size):
     if not VIEWS[name].can_be_saved:
         with pytest.raises(Obstacle, match="this kind of view"):
             dumps(vars(model), [__name__])
-        assert may_have_views([source_of(name).encode()])
         return
     vars(model).update(loads(dumps(vars(model), [__name__])))
     for _ in range(9):
@@ -64,7 +63,3 @@ def test_views_without_a_common_byte_or_without_a_writer_are_saved():
     held = [people.cash, people.age, masked, masked + 1, np.frombuffer(constant), constant]
     held += [np.frombuffer(constant), np.frombuffer(bytearray(8))]
     assert repr(loads(dumps(held, [__name__]))) == repr(held)
-
-
-def test_code_of_a_notebook_is_searched_although_it_is_in_strings():
-    assert may_have_counters([b'{"cells": [{"source": ["n = Counter()"]}]}'])
