@@ -27,9 +27,10 @@ The order of events:
 The copy has real files, and no links to the user's, because a run would write through a link, hard or
 symbolic. An overlay mount would avoid the copying, but needs rights that many machines deny.
 
-On Windows, the mirror leaves out the project's drive, and only folders can be linked. A neighbour
-that cannot be linked is copied if the model or `inputs` names it. A run that looks for any other such
-file fails with advice, because it would not give what the model gives by hand.
+On Windows, the mirror leaves out the project's drive, and has no links. A symbolic link needs special
+rights there, and some tools that empty the temporary folder delete what a junction leads to. A neighbour
+is copied if the model or `inputs` names it. A run that looks for any other one fails with advice,
+because it would not give what the model gives by hand.
 """
 
 from __future__ import annotations
@@ -54,7 +55,6 @@ from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.machine.files import (
     KEEPS_ACCESS_TIMES,
-    link_to,
     mode_of,
     read_at,
     reason_for,
@@ -353,17 +353,24 @@ class Checkout:
         elif entry.kind == Kind.FILE:
             self._place_file(folder / name, entry.mode)
         elif entry.kind == Kind.LINK:
-            if not link_to(self._target_in_copy(self.original(folder), entry.target), path):
-                self._copy_instead(folder, name)
+            self._link_or_copy(
+                folder, name, self._target_in_copy(self.original(folder), entry.target), path
+            )
         else:
             original = self.project.drive + path.removeprefix(str(self.top))
-            if os.path.lexists(original) and not link_to(original, path):
-                self._copy_instead(folder, name)
+            if os.path.lexists(original):
+                self._link_or_copy(folder, name, original, path)
         self._note(str(folder), name, path)
         self._are_stamps_saved = False
 
+    def _link_or_copy(self, folder: Path, name: str, target: str, path: str) -> None:
+        if IS_UNIX:
+            os.symlink(target, path)
+        else:
+            self._copy_instead(folder, name)
+
     def _copy_instead(self, folder: Path, name: str) -> None:
-        """Place a copy where no link can be made, if the model may need it. See `unreachable` for the rest."""
+        """Place a copy instead of a link, if the model may need it. See `unreachable` for the rest."""
         original = self.original(folder / name)
         is_tool = self._entries[folder][name].kind == Kind.TOOL
         if is_tool and not any(_may_match(original, pattern) for pattern in self._named):

@@ -199,6 +199,20 @@ def test_file_beside_the_project_is_found_once_it_is_named():
     assert values("named", "y") == [4]
 
 
+def test_junction_in_an_old_copy_is_removed_without_its_target():
+    import _winapi
+
+    from quorumlab.sim_core.system.folders.temporary import remove
+
+    write({"thesis/text.txt": "mine", "copy/model.py": ""})
+    try:
+        _winapi.CreateJunction(str(Path("thesis").absolute()), "copy/thesis")
+    except OSError:
+        pytest.skip("Wine refuses junctions")
+    remove("copy")
+    assert (Path("copy").exists(), Path("thesis/text.txt").read_text()) == (False, "mine")
+
+
 def test_output_that_another_program_has_open_is_kept_in_the_workspace():
     write({"shop.py": SHOP, "data/rate.csv": "3"})
     words = "run", "--model", "shop.py:f", "experiment.replicates=1", *QUICK

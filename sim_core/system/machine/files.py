@@ -3,9 +3,9 @@
 Two differences matter most:
 
 - Windows does not let a file be deleted or replaced while a program has it open in the usual way.
-- A link to a folder is a *junction* there, because a symbolic link needs special rights. Python reports
-  a junction as a folder. Code that removes a tree must use `mode_of` from here, or it would
-  follow the junction and delete the user's files.
+- A link to a folder may be a *junction* there, which Python reports as a folder. Users' projects and the
+  copies that release 0.8.0 has left can have some. Code that removes a tree must use `mode_of` from
+  here, or it would follow the junction and delete the user's files.
 """
 
 from __future__ import annotations
@@ -48,18 +48,6 @@ if sys.platform == "win32":
     def changed_ns(status: os.stat_result) -> int:
         """Return when a file was last changed or put in place. `st_ctime` is its creation here."""
         return max(status.st_ctime_ns, status.st_mtime_ns)
-
-    def link_to(target: str, path: str) -> bool:
-        """Make a link if this system can, and return whether it has. Only folders can be linked here."""
-        with suppress(OSError):  # a file, a network drive, or a file system without junctions
-            real = Path(path).parent / target
-            if real.is_dir():
-                _winapi.CreateJunction(os.path.normpath(real), path)
-                os.scandir(path).close()  # one to a network drive is made, but leads nowhere
-                return True
-        with suppress(FileNotFoundError):  # a failed call leaves the empty folder
-            Path(path).rmdir()
-        return False
 
     def target_of(link: Path) -> str:
         """Return where a link leads, without the prefix that Windows adds."""
@@ -154,11 +142,6 @@ else:
     def changed_ns(status: os.stat_result) -> int:
         """Return when a file was last changed or put in place."""
         return status.st_ctime_ns
-
-    def link_to(target: str, path: str) -> bool:
-        """Make a link if this system can, and return whether it has."""
-        os.symlink(target, path)  # noqa: PTH211 - there may be thousands
-        return True
 
     def target_of(link: Path) -> str:
         """Return where a link leads."""

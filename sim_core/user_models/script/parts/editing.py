@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import atexit
-import contextlib
+import glob
 import os
 import shutil
 import sys
@@ -46,9 +46,6 @@ def work_in_a_copy(project: str) -> str:
                 shutil.copy2(entry.path, moved(entry.path))
             elif os.name != "nt":
                 os.symlink(entry.path, moved(entry.path))
-            elif entry.is_dir():  # Windows lets every user link a folder, but not a file
-                with contextlib.suppress(OSError):
-                    __import__("_winapi").CreateJunction(entry.path, moved(entry.path))
 
     mirror(os.path.splitdrive(project)[0] + os.sep)
     os.chdir(moved(start))
@@ -57,6 +54,16 @@ def work_in_a_copy(project: str) -> str:
         for each in sys.path
     ]
     return top
+
+
+def copy_named(top: str, patterns: list[str]) -> None:
+    """Add the files and folders that the model names to the copy, which has no links on Windows."""
+    for pattern in patterns:
+        for path in glob.glob(glob.escape(pattern).replace("[*]", "*"), recursive=True):
+            copy = top + os.path.splitdrive(path)[1]
+            if not os.path.lexists(copy):
+                os.makedirs(os.path.dirname(copy), exist_ok=True)
+                (shutil.copytree if os.path.isdir(path) else shutil.copy2)(path, copy)
 
 
 def edit(top: str, path: str, line: int, old: str, new: str) -> None:

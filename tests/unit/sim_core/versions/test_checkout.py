@@ -3,6 +3,8 @@
 import hashlib
 import shutil
 
+from quorumlab.sim_core.user_models.script.parts.editing import copy_named
+from quorumlab.sim_core.versions import checkout
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.version import File, Version
@@ -57,3 +59,29 @@ def test_change_shows_after_runs_that_changed_nothing(tmp_path):
         copy.reset()
     assert (file.read_text(), link.read_text()) == ("1", "1")
     copy.close()
+
+
+def write_neighbours(folder):
+    for name in ("data", "thesis"):
+        (folder / name).mkdir()
+        (folder / name / "a.txt").write_text(name)
+
+
+def test_on_windows_a_copy_has_the_named_folders_and_no_link(tmp_path, monkeypatch):
+    monkeypatch.setattr(checkout, "IS_UNIX", False)
+    (root := tmp_path / "project").mkdir()
+    write_neighbours(tmp_path)
+    version = Version(root=root, start=root, workspace=root / "w", files={}, named=("../data",))
+    hold(version, {})
+    copy = Checkout(version, VersionStore(root / "w"))
+    assert [path for path in copy.top.rglob("*") if path.resolve() != path] == []
+    assert (copy.cwd / "../data/a.txt").read_text() == "data"
+    assert copy.unreachable([copy.cwd.parent / "thesis/a.txt"]) == ["../thesis/a.txt"]
+    copy.close()
+
+
+def test_script_of_a_run_copies_the_named_folders(tmp_path):
+    write_neighbours(tmp_path)
+    top = tmp_path / "top"
+    copy_named(str(top), [str(tmp_path / "dat*"), str(tmp_path / "data/a.txt")])
+    assert [path.read_text() for path in top.rglob("*.txt")] == ["data"]
