@@ -31,6 +31,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.expressions import (
     FORMS,
     LENGTH,
+    RUN_LENGTH,
     is_malformed,
     parse_expression,
     parse_threshold,
@@ -211,7 +212,14 @@ def expect_metrics(config: ModelSettings, key: str, names: Collection[str]) -> N
         ConfigurationError: the model has no such metric.
     """
     found = load_model(config.model)
-    known = [*found.metrics, *RESOURCES, COST, LENGTH, *getattr(config, "named_outcomes", ())]
+    known = [
+        *found.metrics,
+        *RESOURCES,
+        COST,
+        LENGTH,
+        RUN_LENGTH,
+        *getattr(config, "named_outcomes", ()),
+    ]
     for name in filter(is_malformed, directed(names)):
         if name not in (*known, *metrics_of(found, config)):
             raise ConfigurationError(

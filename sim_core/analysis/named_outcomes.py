@@ -9,7 +9,7 @@ An operand of a formula is the first of these that exists:
 1. a metric, an earlier outcome, or an expression such as `max(ill)` or `cash.median`;
 2. a numeric setting of the run, drawn or not: `parameters.size`, or just `size`.
 
-`run_formulas.py` has the exception for a parameter that is called `length`.
+`run_formulas.py` has the rule for a parameter that is called `length`.
 
 If an intervention also sets `size`, the plain name could mean the value before or after the
 intervention. Such a formula is rejected before the runs start (`user_models/trials/formulas.py`).
@@ -34,8 +34,8 @@ from quorumlab.sim_core.analysis.categories import category_names
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
 from quorumlab.sim_core.analysis.run_formulas import (
+    expect_one_length,
     formula_values,
-    is_about_steps,
     is_length_a_parameter,
     is_numeric_setting,
     plain_setting,
@@ -49,7 +49,6 @@ from quorumlab.sim_core.metrics.arithmetic import Formula, Undefined, parse_form
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.runs.derived import ABSENT
-from quorumlab.sim_core.runs.namesakes import AMBIGUOUS
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import shown, similar_names
 
@@ -83,7 +82,7 @@ def with_named_outcomes(
             # The operands were only needed here, and would otherwise become columns.
             runs[index] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
     n_runs = sum(bool(record.metrics) for record in records)
-    warnings = [_name_taken(name) for name in taken] + _on_length(records, formulas)
+    warnings = [_name_taken(name) for name in taken]
     warnings += [
         Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (name,)) for name in unseen
     ]
@@ -103,9 +102,9 @@ def outcomes_of_settings(runs: Sequence[RunRecord]) -> set[str]:
     for name, definition in meanings_of(runs).defined.items():
         formula = _formula(definition, known)
         others = [operand for operand in formula.operands if operand not in found]
-        if any(is_length_a_parameter(run, formula) for run in runs[:1]):
+        if LENGTH in others and any(map(is_length_a_parameter, runs[:1])):
             others.remove(LENGTH)
-        if not is_about_steps(formula) and all(_is_setting(each, runs) for each in others):
+        if all(_is_setting(each, runs) for each in others):
             found.add(name)
     return found
 
@@ -116,22 +115,6 @@ def _is_setting(name: str, runs: Sequence[RunRecord]) -> bool:
     return is_numeric_setting(runs, name) and all(
         run.metrics[name] == plain_setting(run, name) for run in reporting
     )
-
-
-def _on_length(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[Doubt]:
-    """Warn if `length` is taken for a parameter, although the runs have lengths of their own."""
-    stopped = next(
-        (run for run in runs if run.details.get(LENGTH, run.horizon) < run.horizon), None
-    )
-    message = f"In {{subjects}}, {LENGTH} is the parameter, and not the number of steps"
-    advice = (
-        f"Write parameters.{LENGTH}. For the steps, name an outcome first, as in `days: {LENGTH}`."
-    )
-    return [
-        Doubt(AMBIGUOUS, message, (name,), advice)
-        for name, formula in formulas.items()
-        if stopped is not None and is_length_a_parameter(stopped, formula)
-    ]
 
 
 def _with_unseen(
@@ -202,7 +185,9 @@ def expect_outcomes(
     points = list({run.label: run for run in ended}.values())
     for name, definition in ended[0].meanings.defined.items():
         key = f"{SECTION}.{name}"
-        for operand in _formula(definition, known).operands:
+        operands = _formula(definition, known).operands
+        expect_one_length(points, operands, key)
+        for operand in operands:
             if (operand in known and operand != name) or _series_in(operand) in unseen:
                 continue
             settings = [setting_of(run, operand, key) for run in points]

@@ -4,15 +4,16 @@ Named outcomes, the `y` of a figure, `--metric` and `load(metrics=...)` all use 
 `metrics/arithmetic.py` parses the formulas, and `series.with_expressions` reads their operands.
 
 A result goes before a setting of the same name, since the model has chosen both names. But `length`, the
-number of steps, is a name of quorumlab's. So in `cars / length`, a parameter `length` goes first. The name
-still means the steps if it stands alone, or is compared with a number or with `simulation.steps`.
+number of steps, is a name of quorumlab's. If a model with steps has a parameter of that name, the plain name
+is refused, and the user writes `parameters.length` or `run.length`. A model without steps, such as a
+function, has only the parameter.
 """
 
 from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 
 from quorumlab.sim_core.analysis.interventions import change_step
@@ -29,7 +30,12 @@ from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
-from quorumlab.sim_core.runs.namesakes import ambiguous_name, overwritten_by
+from quorumlab.sim_core.runs.namesakes import (
+    TWO_LENGTHS,
+    ambiguous_length,
+    ambiguous_name,
+    overwritten_by,
+)
 
 STEPS = "simulation.steps"
 
@@ -55,7 +61,7 @@ def formula_values(
     """Return a run's outcomes, and count the `tolerated` errors that leave outcomes undefined."""
     outcomes: dict[str, float | None] = {}
     for name, formula in formulas.items():
-        value_of = partial(_operand, run, outcomes, formula)
+        value_of = partial(_operand, run, outcomes)
         try:
             outcomes[name] = float(formula.evaluate(value_of))
         except tolerated as reason:
@@ -64,29 +70,53 @@ def formula_values(
     return outcomes
 
 
-def is_about_steps(formula: Formula) -> bool:
-    """Return whether a formula asks for the number of steps, whatever parameters the model has.
-
-    >>> [is_about_steps(parse_formula(text)) for text in ("length", "20 > length", "cars > length")]
-    [True, True, False]
-    """
-    sides = formula.compared
-    has_limit = any(isinstance(side, int | float) or side == STEPS for side in sides)
-    return formula.only_operand == LENGTH or (LENGTH in sides and has_limit)
+def is_length_a_parameter(run: RunRecord) -> bool:
+    """Return whether `length` can only mean a parameter, because the run has no steps."""
+    return run.horizon == 1 and _has_length_parameter(run)
 
 
-def is_length_a_parameter(run: RunRecord, formula: Formula) -> bool:
-    """Return whether `length` in a formula is a parameter, and not the run's number of steps."""
-    meanings = run.meanings
-    if meanings.reports_length or LENGTH in meanings.defined:
-        return False
-    if LENGTH not in formula.operands or is_about_steps(formula):
+def is_length_ambiguous(run: RunRecord) -> bool:
+    """Return whether `length` could mean a parameter as well as the run's number of steps."""
+    return run.horizon > 1 and _has_length_parameter(run)
+
+
+def _has_length_parameter(run: RunRecord) -> bool:
+    """Return whether the run has a parameter `length`, and no result of that name goes before it."""
+    if run.meanings.reports_length or LENGTH in run.meanings.defined:
         return False
     return isinstance(plain_setting(run, LENGTH), int | float)
 
 
-def _operand(run: RunRecord, outcomes: RunMetrics, formula: Formula, name: str) -> Number | None:
-    is_parameter = name == LENGTH and is_length_a_parameter(run, formula)
+def uses_length(name: str) -> bool:
+    """Return whether a name is the plain `length`, or a threshold or a formula with it.
+
+    >>> [uses_length(name) for name in ("length", "length>5", "2*length", "parameters.length>5")]
+    [True, True, True, False]
+    """
+    threshold = parse_threshold(name)
+    formula = arithmetic_in(name)
+    parts = [threshold.metric] if threshold else formula.operands if formula else []
+    return name == LENGTH or any(map(uses_length, parts))
+
+
+def expect_one_length(runs: Sequence[RunRecord], names: Iterable[str], key: str = "") -> None:
+    """Check that no name that the user has written has a `length` with two meanings.
+
+    Raises:
+        ConfigurationError: One has. `key` is the setting with the names.
+    """
+    if any(map(uses_length, names)) and any(
+        is_length_ambiguous(run) for run in runs if run.metrics
+    ):
+        raise ambiguous_length(key)
+
+
+def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
+    if name == LENGTH and is_length_ambiguous(
+        run
+    ):  # an earlier release may have stored the formula
+        raise Undefined(TWO_LENGTHS)
+    is_parameter = name == LENGTH and is_length_a_parameter(run)
     for values in () if is_parameter else (outcomes, run.metrics):
         if name in values:
             return values[name]

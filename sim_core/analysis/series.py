@@ -19,7 +19,10 @@ from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
 from quorumlab.sim_core.analysis.run_formulas import (
     arithmetic_in,
+    expect_one_length,
+    is_length_a_parameter,
     is_numeric_setting,
+    uses_length,
     with_formulas,
 )
 from quorumlab.sim_core.analysis.state_counts import count_names, with_zero_counts
@@ -30,6 +33,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.expressions import (
     FORMS,
     LENGTH,
+    RUN_LENGTH,
     Expression,
     Threshold,
     parse_expression,
@@ -136,7 +140,10 @@ def with_expressions(
         ConfigurationError: A name in a formula is ambiguous; see `run_formulas.setting_of`.
     """
     wanted = list(directed(names))
-    runs = _with_plain_expressions(ledger, records, wanted)
+    # Without steps, `length>5` is a formula of the parameter, and no threshold on the steps.
+    is_parameter = any(map(is_length_a_parameter, records[:1]))
+    plain = [name for name in wanted if name == LENGTH or not (is_parameter and uses_length(name))]
+    runs = _with_plain_expressions(ledger, records, plain)
     known = metric_names(runs) if wanted else []
     formulas = {
         name: formula for name in wanted if name not in known and (formula := arithmetic_in(name))
@@ -177,12 +184,13 @@ def _with_plain_expressions(
         and parsed.series in stored
         and (parsed.clock is None or parsed.clock in stored)
     }
-    rest = [text for text in wanted if text not in (*expressions, LENGTH)]
+    lengths = [text for text in wanted if text in (LENGTH, RUN_LENGTH)]
+    rest = [text for text in wanted if text not in (*expressions, *lengths)]
     if rest and any(descriptions(record.details) for record in ended):
         from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
 
         records = TableMetrics(ledger.workspace, records).added(rest)
-    needs_length = LENGTH in wanted or any(expression.window for expression in expressions.values())
+    needs_length = bool(lengths) or any(expression.window for expression in expressions.values())
     needs_all = needs_length and not all(map(_knows_length, ended))
     used = {
         name
@@ -197,8 +205,8 @@ def _with_plain_expressions(
     caveats: dict[int, list[Doubt]] = {}
     for record, series in read:
         results, doubts = _evaluate(expressions, record, series)
-        if LENGTH in wanted:
-            results[LENGTH] = float(length_of(record, series))
+        for text in lengths:
+            results[text] = float(length_of(record, series))
         values[record.number] = columns.add(results)
         if doubts:
             caveats[record.number] = doubts
@@ -386,6 +394,13 @@ def expect_named(
         UserError: a name is neither a metric nor an expression over a series.
     """
     names = directed(names)
+    expect_one_length(records, names, key)
+    if LENGTH in names and any(is_length_a_parameter(run) for run in records if run.metrics):
+        raise ConfigurationError(
+            f"{LENGTH} is a parameter, and no result. To use it like one, name an outcome, as in "
+            f"outcomes.size={LENGTH}. The length of the model's series is {RUN_LENGTH}",
+            key=key,
+        )
     known = metric_names(records) if names else []
     for name in names:
         table_expression = _of_tables(ledger, records, name)

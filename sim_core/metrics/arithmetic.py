@@ -109,14 +109,6 @@ class Formula:
         """The operand, if the formula does nothing with it."""
         return self.root if isinstance(self.root, str) else None
 
-    @property
-    def compared(self) -> tuple[_Node, ...]:
-        """The two sides, if the formula is a comparison."""
-        root = self.root
-        if isinstance(root, _Operation) and root.function in COMPARISONS.values():
-            return root.arguments
-        return ()
-
     def evaluate(self, value_of: Callable[[str], Number | None]) -> Number:
         """Return the value of the formula.
 

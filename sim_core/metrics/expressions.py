@@ -27,6 +27,8 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 Floats = NDArray[np.float64]
+RUN_LENGTH = "run.length"
+"""The number of steps, also for a model that has a parameter `length`."""
 LENGTH = "length"
 """The number of steps until a run stopped. It belongs to the run, not to one series."""
 OF_VALUES: dict[str, Callable[[Floats], Any]] = {

@@ -1,4 +1,4 @@
-"""Detect by name whether an intervention overwrites the value of a parameter."""
+"""Names that mean a parameter and something else: a value of the intervention, or the number of steps."""
 
 from __future__ import annotations
 
@@ -11,6 +11,10 @@ from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.point_values import flatten
 
 AMBIGUOUS = "ambiguous-name"
+TWO_LENGTHS = (
+    "length is both a parameter and the number of steps. Write parameters.length for the parameter, "
+    "or run.length for the steps"
+)
 
 
 def are_namesakes(path: str, parameter: str) -> bool:
@@ -36,6 +40,11 @@ def overwritten_by(settings: Mapping[str, Any], parameter: str) -> str | None:
     return next(
         (f"{INTERVENTION}.{path}" for path in paths if are_namesakes(path, parameter)), None
     )
+
+
+def ambiguous_length(key: str = "") -> ConfigurationError:
+    """Return the error for the plain name `length` with a model that has steps and such a parameter."""
+    return ConfigurationError(TWO_LENGTHS, key=key, code=AMBIGUOUS)
 
 
 def ambiguous_name(name: str, other: str, key: str = "") -> ConfigurationError:

@@ -21,6 +21,7 @@ from itertools import count
 from quorumlab.sim_core.analysis.named_outcomes import expect_outcomes
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import run_records
+from quorumlab.sim_core.analysis.run_formulas import uses_length
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
@@ -59,7 +60,9 @@ def expect_no_misspelt_metric(session: Session) -> None:
     known = metric_names(records)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         suspicious = [
-            name for name in metrics if "(" in name or similar_names(name, known, likeness=0.8)
+            name
+            for name in metrics
+            if "(" in name or uses_length(name) or similar_names(name, known, likeness=0.8)
         ]
         expect_named(session.ledger, records, suspicious, key)
 

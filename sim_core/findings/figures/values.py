@@ -14,7 +14,9 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
 from quorumlab.sim_core.analysis.run_formulas import (
+    expect_one_length,
     is_length_a_parameter,
+    is_length_ambiguous,
     is_numeric_setting,
     with_formulas,
 )
@@ -133,6 +135,7 @@ def with_values(
     Raises:
         UserError: An operand is neither a result nor a numeric setting.
     """
+    expect_one_length(runs, {*names} - {*metric_names(runs)})
     if ledger is not None:
         runs = with_expressions(ledger, runs, names)
     known = metric_names(runs)
@@ -161,8 +164,10 @@ def is_theory(name: str, runs: Sequence[RunRecord]) -> bool:
         return False
     formula = formula_of(name, known)
     results = set(known)
-    if any(is_length_a_parameter(run, formula) for run in runs[:1]):
+    if any(map(is_length_a_parameter, runs[:1])):
         results.discard(LENGTH)
+    elif any(map(is_length_ambiguous, runs[:1])):
+        results.add(LENGTH)  # `with_values` refuses it
     return all(each not in results and is_fixed_setting(each, runs) for each in formula.operands)
 
 

@@ -1,8 +1,8 @@
-"""Refuse, before the runs, a formula in which a name could be a parameter or a value of the intervention.
+"""Refuse, before the runs, a formula in which a name could be a parameter or something else.
 
 In `tax * income` with `intervention.tax=0.3`, the name `tax` is ambiguous (`analysis/named_outcomes.py`),
-unless the model reports a metric `tax`, which comes first. Only a run shows that, so a formula with such a
-name costs a trial of a few steps. If the trial fails, the check of the first runs refuses the formula.
+unless the model reports a metric `tax`, which comes first. The same goes for a parameter `length` of a model
+with steps. Only a run shows the metrics, so a formula with such a name costs a trial of a few steps. If the trial fails, the check of the first runs refuses the formula.
 """
 
 from __future__ import annotations
@@ -14,13 +14,15 @@ from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.config import figures, outcomes
-from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.metrics.arithmetic import FormulaError, parse_formula
+from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
-from quorumlab.sim_core.runs.namesakes import ambiguous_name, overwritten_by
+from quorumlab.sim_core.runs.namesakes import ambiguous_length, ambiguous_name, overwritten_by
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, factors_in
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.trials.first_steps import with_factors
 from quorumlab.sim_core.user_models.trials.reporters import short_run
@@ -34,24 +36,40 @@ def expect_unambiguous(
     """Check the formulas of the outcomes and figures among composed values.
 
     Raises:
-        ConfigurationError: a name is no metric, and both a parameter and the intervention have it.
+        ConfigurationError: a name is no metric, but a parameter and also a value of the intervention
+            or the number of steps.
     """
-    if not settings.intervention:
-        return
-    is_step_open = any(key == f"{SECTION}.{STEP}" for _, key, _ in factors_in(values))
-    if settings.intervention[STEP] is None and not is_step_open:
-        return
-    stored = {"parameters": settings.parameters, SECTION: settings.intervention}
     for key, name in _operands(values):
-        attribute = overwritten_by(stored, name)
-        if attribute is None:
+        error = _second_meaning(settings, values, name, key)
+        if error is None:
             continue
         trial = partial(_metrics, settings, loaded, values)
         metrics = current_planning_cache().once(
             f"metrics {settings.frozen} {settings.program}", trial
         )
         if metrics is not None and name not in metrics:
-            raise ambiguous_name(name, attribute, key)
+            raise error
+
+
+def _second_meaning(
+    settings: ExternalSettings, values: Mapping[str, Any], name: str, key: str
+) -> ConfigurationError | None:
+    """Return the error for a name that means a parameter and something else, unless it is a metric."""
+    if name == LENGTH and _has_two_lengths(settings, values):
+        return ambiguous_length(key)
+    if not settings.intervention:
+        return None
+    is_step_open = any(factor == f"{SECTION}.{STEP}" for _, factor, _ in factors_in(values))
+    if settings.intervention[STEP] is None and not is_step_open:
+        return None
+    stored = {"parameters": settings.parameters, SECTION: settings.intervention}
+    attribute = overwritten_by(stored, name)
+    return None if attribute is None else ambiguous_name(name, attribute, key)
+
+
+def _has_two_lengths(settings: ExternalSettings, values: Mapping[str, Any]) -> bool:
+    parameter = with_factors(settings.parameters, values).get(LENGTH)
+    return binding_of(settings).is_stepwise and isinstance(parameter, int | float)
 
 
 def _operands(values: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

@@ -65,27 +65,53 @@ def test_unknown_name_is_refused(name, message):
         quorumlab.load("town", metrics=[name])
 
 
-@pytest.mark.parametrize("stop", [(), ("stop_when=is_over",)])
-def test_parameter_called_length_is_not_the_number_of_steps(stop):
-    is_over = "    is_over = property(lambda self: self.day >= 3)\n"
-    Path("road.py").write_text(TOWN.replace("size=10", "size=10, length=8") + is_over)
-    road = "-m", "--model", "road.py:Town", "parameters.length=8,16", *stop
-    outcomes = "outcomes.density=ill/length", "outcomes.days=length", "outcomes.rate=ill/days"
-    outcomes = "outcomes.half=length/2", *outcomes, "outcomes.early='length < simulation.steps'"
-    name = f"road{len(stop)}"
-    size = f"simulation.steps={3 + len(stop)}", "experiment.replicates=1"
-    ran(*road, *size, *outcomes, name=name)
+ROAD = TOWN.replace("size=10", "size=10, length=8")
+ROAD += "    is_over = property(lambda self: self.day >= 3)\n"
+ADVICE = "Write parameters.length for the parameter, or run.length for the steps"
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ("parameters.length=200", "outcomes.long='length > 150'"),
+        ("outcomes.density=ill/length",),
+        ("parameters.length=200", "comparison.cost={length: 2}"),
+    ],
+)
+def test_plain_length_is_refused_if_a_model_with_steps_has_such_a_parameter(settings):
+    Path("road.py").write_text(ROAD)
+    size = "simulation.steps=3", "experiment.replicates=1"
+    refused = call("run", "--model", "road.py:Town", *size, *settings, columns=400)
+    assert (refused.code, ADVICE in refused.err) == (2, True), refused.err
+
+
+def test_advice_on_length_gives_the_parameter_and_the_steps():
+    Path("road.py").write_text(ROAD)
+    road = "-m", "--model", "road.py:Town", "parameters.length=8,16", "stop_when=is_over"
+    outcomes = "outcomes.long='parameters.length > 10'", "outcomes.rate=ill/run.length"
+    ran(*road, "simulation.steps=4", "experiment.replicates=1", *outcomes, name="road")
     # A run has 3 steps and ends with 4 ill.
-    results = quorumlab.load(name, metrics=["length", "2*ill/length", "length>5"])
-    expected = {"density": [0.5, 0.25], "days": [3, 3], "rate": [4 / 3, 4 / 3]}
-    expected |= {"2*ill/length": [1, 0.5], "length>5": [0, 0], "early": [len(stop)] * 2}
+    expected = {"run.length": [3, 3], "run.length<4": [1, 1], "ill/parameters.length": [0.5, 0.25]}
+    results = quorumlab.load("road", metrics=list(expected))
+    expected |= {"long": [0, 1], "rate": [4 / 3, 4 / 3]}
     assert {name: results.runs[name].tolist() for name in expected} == expected
-    figure = quorumlab.load(name).figure(x="parameters.length", y=["ill/length", "32/length"])
-    curves = [list(line.get_ydata()) for line in figure.axes[0].lines]
-    assert ([0.5, 0.25] in curves, [4, 2] in curves) == (True, True)
-    said = call("compare", name, columns=400).out
-    assert said.index("density") < said.index("half")
-    assert ("length is the parameter, and not the number of steps" in said) == bool(stop)
+    assert not [warning for warning in results.warnings if "length" in warning]
+    for name in ("length", "length>5", "ill/length"):
+        with pytest.raises(UserError, match=ADVICE):
+            quorumlab.load("road", metrics=[name])
+    with pytest.raises(UserError, match=ADVICE):
+        results.figure(x="parameters.length", y="32/length")
+
+
+def test_length_of_a_function_is_its_parameter():
+    Path("rod.py").write_text("def simulate(length=1):\n    return {'mass': 3 * length}\n")
+    rod = "-m", "--model", "rod.py:simulate", "parameters.length=100,200", "experiment.replicates=1"
+    ran(*rod, "outcomes.long='length > 150'", "outcomes.size=length", name="rod")
+    results = quorumlab.load("rod", metrics=["length<150", "mass/length"])
+    expected = {"long": [0, 1], "size": [100, 200], "length<150": [1, 0], "mass/length": [3, 3]}
+    assert {name: results.runs[name].tolist() for name in expected} == expected
+    lines = results.figure(x="length", y=["mass", "length/4"]).axes[0].lines
+    assert [25, 50] in [list(line.get_ydata()) for line in lines]
 
 
 def test_condition_in_place_of_an_attribute_is_refused():

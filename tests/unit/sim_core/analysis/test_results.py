@@ -132,12 +132,13 @@ def test_interval_of_few_values_is_undefined():
     assert (one.n, one.mean, one.ci_low, one.ci_high, one.sd) == (1, 5.0, None, None, None)
 
 
-def test_intervals_of_points_count_finished_runs_only():
+def test_point_that_has_lost_a_run_has_no_mean():
     runs = [
         record("a", 0, {"f1": 0.5, "mcc": None}),
         record("a", 1, {"f1": 0.7, "mcc": 0.1}, state="quarantined"),
         record("b", 0, {"f1": 0.9, "mcc": 0.2}, point_index=1),
     ]
     first, second, third = point_intervals(runs, ["a", "b", "c"])
-    assert (first["f1"].n, first["f1"].mean, first["mcc"].n) == (1, 0.5, 0)
+    assert (first["f1"].n, first["f1"].mean, first["mcc"].n) == (1, None, 0)
+    assert point_intervals(runs, "ab", of_survivors=True)[0]["f1"].mean == 0.5
     assert (second["f1"].mean, second["mcc"].mean, third["f1"].n) == (0.9, 0.2, 0)
