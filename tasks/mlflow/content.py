@@ -16,12 +16,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, TypeGuard
 
 from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.analysis.survivors import runs_of_whole_points
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
@@ -224,10 +225,11 @@ def contents_of(
 
 
 def _means_over(points: Sequence[Content], keys: Iterable[str]) -> dict[str, float]:
-    """Return the mean of each of the metrics `keys`, over the points that have the metric."""
-    values = {key: [point.metrics[key] for point in points if key in point.metrics] for key in keys}
+    """Return the mean over all points of each of the metrics `keys` that all of them have."""
     return {
-        key: statistics.mean(point_values) for key, point_values in values.items() if point_values
+        key: statistics.mean(point.metrics[key] for point in points)
+        for key in keys
+        if points and all(key in point.metrics for point in points)
     }
 
 
@@ -245,7 +247,12 @@ def _outcomes_of(
     point: Mapping[str, Interval], keys_by_outcome: Mapping[str, str]
 ) -> dict[str, float]:
     means = {key: point[name].mean for name, key in keys_by_outcome.items()}
-    return {key: mean for key, mean in means.items() if mean is not None}
+    return {key: mean for key, mean in means.items() if _is_finite(mean)}
+
+
+def _is_finite(mean: float | None) -> TypeGuard[float]:
+    """Return whether a mean can be logged. MLflow would store infinity as the largest float."""
+    return mean is not None and math.isfinite(mean)
 
 
 def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]:
@@ -360,7 +367,7 @@ def metric_keys(results: ExperimentResults) -> dict[str, str]:
 
 
 def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
-    """Return the means and interval bounds that are not None, in MLflow's comparison order.
+    """Return the means and interval bounds that are finite, in MLflow's comparison order.
 
     >>> flat_intervals({"f1": Interval(2, 0.5, 0.4, 0.6, 0.01)}, {"f1": "f1"})
     {'f1': 0.5, 'f1_ci_low': 0.4, 'f1_ci_high': 0.6}
@@ -369,7 +376,7 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
         f"{key}{ending}": value
         for ending, part in {"": "mean", **BOUNDS, **RANGES}.items()
         for name, key in keys.items()
-        if (value := getattr(intervals[name], part)) is not None
+        if _is_finite(value := getattr(intervals[name], part))
     }
 
 
@@ -407,7 +414,7 @@ class _Curves:
 
     @cached_property
     def _thinned(self) -> dict[int, Thinned]:
-        finished = [[r for r in group if r.state == State.FINISHED] for group in self.groups]
+        finished = list(map(runs_of_whole_points, self.groups))
         return mean_curves(self.steps_of, finished, self.rows)
 
     def values(self, index: int) -> list[Value]:

@@ -139,7 +139,7 @@ class Display:
         point = self._tally.points[index]
         if not any(point.states[state] for state in ENDED):
             return {}
-        means = {MEAN + key: point.means.get(name, math.nan) for name, key in keys.items()}
+        means = {MEAN + key: point.mean(name) for name, key in keys.items()}
         return self._first_metrics(point, keys) | means | counts(point.states)
 
     def _first_metrics(self, point: PointTally | None, keys: Mapping[str, str]) -> dict[str, float]:
@@ -147,7 +147,7 @@ class Display:
         points = [point] if point else list(self._tally.points.values())
         if (name := first_result(keys, points[0].first)) is None:
             return {}
-        means = [each.means[name] for each in points if name in each.means]
+        means = [each.mean(name) for each in points if name in each.means]
         mean = statistics.mean(means) if means else math.nan
         return {outcome_keys([name])[name]: mean if point else math.nan, RESULT + keys[name]: mean}
 

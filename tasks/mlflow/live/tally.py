@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.stored_runs import run_records
+from quorumlab.sim_core.analysis.survivors import LOST
 from quorumlab.sim_core.analysis.units import UNITS, common_units
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiments import in_parts
@@ -39,9 +40,15 @@ class PointTally:
     def add(self, record: RunRecord) -> None:
         """Add a finished run to the means."""
         for name, value in record.metrics.items():
-            if value is not None and math.isfinite(value):
+            if value is not None and not math.isnan(value):
                 self.n_values[name] += 1
                 self.means[name] += (value - self.means[name]) / self.n_values[name]
+
+    def mean(self, name: str) -> float:
+        """Return the mean so far, or NaN if there is none, or if a run is lost or infinite."""
+        mean = self.means.get(name, math.nan)
+        has_lost = any(self.states[state] for state in LOST)
+        return math.nan if has_lost or math.isinf(mean) else mean
 
 
 class Tally:

@@ -4,6 +4,7 @@ import json
 import math
 
 import pytest
+from mlflow import MlflowClient
 
 import quorumlab
 from tests.support.commands.inline import call
@@ -57,3 +58,10 @@ def test_mean_with_an_infinite_run_is_infinite(results):
 def test_summary_file_and_mlflow_have_no_such_means(results):
     points = json.loads((results.folder / "summary.json").read_text())["points"]
     assert [point["metrics"]["years"]["mean"] for point in points] == [3.5, None, 10.5, None]
+    client = MlflowClient(f"sqlite:///{results.folder.parents[1] / 'mlflow.db'}")
+    logged = [client.get_run(point["mlflow_run_id"]).data.metrics for point in points]
+    assert [metrics.get("years") for metrics in logged] == [3.5, None, 10.5, None]
+    of_survivors = {
+        key: value for key, value in logged[-1].items() if "wait" in key or "queue" in key
+    }
+    assert all(map(math.isnan, of_survivors.values())), of_survivors
