@@ -47,6 +47,7 @@ from quorumlab.flows.job_choice import is_for_slurm
 from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
+from quorumlab.flows.stored_runs_check import Say, expect_same_variables, renewals, with_renewals
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
@@ -99,6 +100,7 @@ def prepare(
     *,
     naming: Naming = name_apart,
     may_ask: bool = False,
+    say: Say | None = None,
 ) -> NamedPlan:
     """Plan and name an experiment, and run all checks that are possible before writing anything.
 
@@ -108,6 +110,7 @@ def prepare(
         naming: Chooses the name of the planned experiment.
         may_ask: Whether the user may be prompted when a different experiment already has this name.
             The prompt offers to keep the old experiment under a dated name.
+        say: Tells the user that a stored run is repeated (`stored_runs_check.py`). Without it, none is.
 
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.
@@ -115,6 +118,18 @@ def prepare(
     _expect_system(config)
     config, points = for_this_release(config, points)
     config = ProjectVersions.of(load_model(config.model)).continued(config, points)
+    named = _checked_plan(config, points, naming, may_ask=may_ask)
+    if say is None or not (changes := renewals(named, say)):
+        return named
+    config, points = with_renewals(config, points, changes)
+    if config.experiment.name is not None and named.use and named.use.existing:
+        config = keeping_old(config)
+    return _checked_plan(config, points, naming, may_ask=may_ask)
+
+
+def _checked_plan(
+    config: ExperimentConfig, points: Sequence[Point], naming: Naming, *, may_ask: bool
+) -> NamedPlan:
     plan = plan_experiment(config, points)
     if config.tracking.kind != "off":
         tracking_address(config.tracking, config.workspace)
@@ -130,6 +145,7 @@ def prepare(
         named = name_plan(keeping_old(config), points, plan, name)
     if _has_all_results(named):
         return replace(named, is_complete=True)
+    expect_same_variables(named)
     with planning_cache(config.workspace, named.name):
         for example in named.plan.examples:
             load_model(example.model).check(example)
@@ -197,7 +213,11 @@ def launch_study(
     with TemporaryFolder() as tables:
         os.environ[TABLES_FOLDER] = str(tables)  # workers inherit the variable
         with accepting_snapshot() if is_for_slurm(config) else nullcontext():
-            named = prepare(config, points, may_ask=may_ask)
+            say = (terminal or Terminal(console or Console(highlight=False))).note
+            # A job of SLURM checks the stored runs itself, on the machine that is to simulate.
+            named = prepare(
+                config, points, may_ask=may_ask, say=None if is_for_slurm(config) else say
+            )
             job = None
             if is_for_slurm(config):
                 from quorumlab.flows.slurm.submit import submit

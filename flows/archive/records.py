@@ -39,6 +39,7 @@ from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.paths import relative_name
+from quorumlab.sim_core.user_models.read_variables import without_hashes
 from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Contents, Record, Use
@@ -88,7 +89,7 @@ class Records:
             return self._names.removed(self._paths.removed(value))
         if not isinstance(value, dict):
             return value
-        details = dict(value)
+        details = without_hashes(value)
         if "used" in details:
             if (key := json.dumps(details["used"])) not in self._records:
                 self._records[key] = self._reduce_record(details["used"])

@@ -123,7 +123,7 @@ def prepare_in_flow(
 ) -> NamedPlan:
     """Plan and name an experiment, even while a job on another host is using the ledger."""
     with accepting_snapshot():
-        return prepare(config, points, naming=naming)
+        return prepare(config, points, naming=naming, say=tell_flow)
 
 
 def run_prepared(named: NamedPlan) -> str:

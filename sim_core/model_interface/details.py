@@ -28,6 +28,9 @@ class Details(TypedDict, total=False):
     # Files
     used: Mapping[str, Any]  # what the run used of its version; see `versions.use.UsedFiles`
     inputs: dict[str, str]  # hashes of the files that it used beyond the version
+    variables: dict[str, str]  # hashes of what it read; see `user_models.read_variables`
+    incidental: dict[str, str]  # see there too
+    reaches_out: bool  # only a repeat shows whether it still holds; see `user_models.repeated_run`
     appended: list[str]  # the files that the run has appended to
     tables: dict[str, Any]  # see `runs.records.stored.Description`
     empty_tables: list[str]

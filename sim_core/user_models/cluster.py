@@ -22,8 +22,11 @@ from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.text.messages import listed, shown
 from quorumlab.sim_core.user_models.frozen import executable_of
+from quorumlab.sim_core.user_models.model_process.startup._quorumlab_beyond import ALL
 from quorumlab.sim_core.user_models.pool import loaded_model_of, offers_for
+from quorumlab.sim_core.user_models.read_variables import changed_variables
 from quorumlab.sim_core.user_models.settings import ExternalExperiment, ExternalSettings
+from quorumlab.sim_core.user_models.variables import ENV_SET
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.manifest import UNSTEADY
@@ -48,7 +51,9 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
     start_of = cache(lambda name: store.start_of(store.version(name)))
 
     def other_inputs(settings: ExternalSettings, details: Mapping[str, Any]) -> list[str]:
-        return [
+        # A node has its own environment, of which a copy cannot equal the driver's.
+        variables = [name for name in changed_variables([details.get("variables")]) if name != ALL]
+        return [f"${name} (set {ENV_SET}.{name}=VALUE)" for name in variables] + [
             name
             for name, there in details.get("inputs", {}).items()
             if there not in (UNSTEADY, fingerprint(absolute(name, start_of(settings.frozen))))

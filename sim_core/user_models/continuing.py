@@ -22,6 +22,7 @@ from itertools import islice
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.store import Ledger
@@ -30,7 +31,7 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.stored_use import changed_inputs
+from quorumlab.sim_core.user_models.stored_use import changed_inputs, changed_variables_of, has_runs
 from quorumlab.sim_core.user_models.variables import HydraSection
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.delivery import is_delivered
@@ -77,6 +78,9 @@ def continued(config: ExperimentConfig, points: Sequence[Point]) -> ExperimentCo
 def _differ_by_outputs(ledger: Ledger, then: Version, today: Version) -> bool:
     """Return whether deliveries explain all that has changed in a project."""
     if (then.root, then.libraries) != (today.root, today.libraries) or then.layout is None:
+        return False
+    is_renewed = then.code != today.code and has_runs(ledger, content_hash([then.code, "fresh"]))
+    if is_renewed or changed_variables_of(ledger, then.code):
         return False
     names = {name for name, _ in {*then.meanings.items()} ^ {*today.meanings.items()}}
     both = then.files.keys() & today.files.keys()  # a comment makes a new version too

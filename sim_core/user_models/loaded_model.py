@@ -25,24 +25,29 @@ import os
 import socket
 import time
 import weakref
-from collections.abc import Callable, Generator, Hashable
+from collections.abc import Callable, Generator, Hashable, Sequence
 from contextlib import closing
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.system.machine.paths import as_local, is_path, relative_name
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.editing import EditedFiles
 from quorumlab.sim_core.user_models.isolation import Isolation, forced_by
+from quorumlab.sim_core.user_models.model_process.calling.recorded_defaults import without_defaults
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import HEAD_START
+from quorumlab.sim_core.user_models.model_process.startup._quorumlab_writers import WRITER
 from quorumlab.sim_core.user_models.parameters import Call, call_of
 from quorumlab.sim_core.user_models.process import ModelProcess
+from quorumlab.sim_core.user_models.read_variables import record_of
+from quorumlab.sim_core.user_models.secret_values import Secrets, is_secret
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.shared_fork import SharedFork
 from quorumlab.sim_core.user_models.shared_libraries import (
@@ -51,6 +56,7 @@ from quorumlab.sim_core.user_models.shared_libraries import (
     LibraryProcess,
     LibraryServer,
 )
+from quorumlab.sim_core.user_models.shared_writing import this_writer
 from quorumlab.sim_core.user_models.signatures import signature_of
 from quorumlab.sim_core.user_models.slow_import import SlowImport
 from quorumlab.sim_core.versions.checkout import Checkout
@@ -253,6 +259,17 @@ class LoadedModel:
             for known in (self._signatures, self._calls):
                 known.clear()
 
+    def beyond_files(self, events: Sequence[str]) -> Details:
+        """Return what a run stores about its variables, servers and programs, given its noted uses."""
+        parts = parts_of(self.program)
+        return record_of(
+            events,
+            self._inherited,
+            fixed=self.fixed_variables,
+            copied=self._job.env_copy,
+            package=parts[0].partition(".")[0] if parts else "",
+        )
+
     def edited_files(self, settings: ExternalSettings, kind: str) -> EditedFiles:
         """Return the files that hold the model's parameters.
 
@@ -362,6 +379,7 @@ class LoadedModel:
                     copy | {"isolation": self._isolation, "forks": self.isolation.has_forks}
                 ),
                 "PWD": str(checkout.cwd),
+                WRITER: this_writer(),
             }
         )
         python = self.python and (
@@ -373,7 +391,7 @@ class LoadedModel:
             checkout.cwd,
             variables,
             checkout.own_folder,
-            self._job.without_secrets,
+            self._job.secrets(),
             server,
         )
 
@@ -390,7 +408,10 @@ class LoadedModel:
             raise ModelFailed(self.explained(error)) from error
         found = process.description["libraries"]
         if signatures := process.description.get("signatures"):
-            process.description["signatures"] = self._portable(signatures, is_default=False)
+            public = {name: without_defaults(each, _is_login) for name, each in signatures.items()}
+            process.description["signatures"] = self._portable(
+                public, process.secrets, is_default=False
+            )
         if advice := process.description.get("step_advice"):
             process.description["step_advice"] = checkout.as_original(advice)
         now = {name: found.get(name, was) for name, was in version.libraries.items()}
@@ -403,25 +424,24 @@ class LoadedModel:
             )
         return process
 
-    def _portable(self, value: Any, *, is_default: bool) -> Any:
+    def _portable(self, value: Any, secrets: Secrets, *, is_default: bool) -> Any:
         """Return defaults that are the same in every copy, also if they were made from `__file__`.
 
-        Defaults are stored, so the value of a copied variable, which may be a secret, is replaced by
-        the variable's name.
+        Defaults are stored, so a secret from the environment is replaced by the variable's name.
         """
         if isinstance(value, dict):
             return {
-                key: self._portable(part, is_default=is_default or key == "parameters")
+                key: self._portable(part, secrets, is_default=is_default or key == "parameters")
                 for key, part in value.items()
             }
         if isinstance(value, list):
-            return [self._portable(part, is_default=is_default) for part in value]
+            return [self._portable(part, secrets, is_default=is_default) for part in value]
         if not isinstance(value, str):
             return value
         if value.startswith(str(self.checkout.top)):
             return relative_name(value, self.checkout.cwd)
         text = self.checkout.as_original(value)
-        return self._job.without_secrets(text) if is_default else text
+        return secrets.hidden(text) if is_default else text
 
     def _program_in_copy(self) -> str:
         version = self.checkout.version
@@ -432,6 +452,10 @@ class LoadedModel:
         if not file.is_relative_to(version.root):
             file = file.parent.resolve() / file.name
         return f"{self.checkout.path_of(file)}:{parts[1]}"
+
+
+def _is_login(path: tuple[str, ...], text: str) -> bool:
+    return bool(text) and (any(map(is_secret, path)) or without_logins(text) != text)
 
 
 def key_of(settings: ExternalSettings) -> Hashable:

@@ -39,12 +39,22 @@ from quorumlab.sim_core.user_models.model_process.startup._quorumlab_use import 
     PATH,
     TREE,
 )
+from quorumlab.sim_core.user_models.read_variables import joined
 from quorumlab.sim_core.user_models.resuming import Saved
 from quorumlab.sim_core.user_models.settings import name_of
+from quorumlab.sim_core.user_models.shared_writing import (
+    end_writing,
+    expect_no_other_writer,
+    expect_steady_inputs,
+)
 from quorumlab.sim_core.user_models.usage import usage_of
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
-from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs, own_tracking
+from quorumlab.sim_core.versions.conflicts import (
+    expect_no_missed_outputs,
+    own_tracking,
+)
+from quorumlab.sim_core.versions.fingerprints import TOO_MANY
 from quorumlab.sim_core.versions.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Record, Use
@@ -127,15 +137,21 @@ class RunFolder:
         """What the run had used before its checkpoint, or None if that was not observed."""
         self.used: Record = {}
         """What the run has used of its version."""
+        self.beyond = saved.beyond.copy()
+        """The variables that the run has read, and whether it has reached a server or a program."""
 
     def at_checkpoint(self, opened: Opened, for_later: Collection[str] = ()) -> None:
         """Note the inputs so far, and where the run's own part of each appended file begins.
 
         `for_later` are files of the project that a run reads only after this step. Their access times
         may be those of an earlier run in this copy, so they count only if this run has opened them.
+
+        Raises:
+            ModelFailed: another run has written one of its files, so the checkpoint must not be kept.
         """
         opened = replace(opened, missed=(), listed=())  # the run may still write there
         opened = opened.with_targets(self._checkout)
+        expect_no_other_writer(self._checkout, opened, self._began_ns)
         self._note_use(opened, for_later)
         self._note_inputs(opened, ())
         for path in map(Path, opened.appended):
@@ -151,9 +167,12 @@ class RunFolder:
         self.beginnings.clear()
 
     def at_end(self, opened: Opened, *, is_lasting: bool) -> Collected:
-        """Return the run's outputs, and warnings about its files.
+        """Return the run's outputs.
 
         `is_lasting` says that the run's process goes on to the next run, and may have files open.
+
+        Raises:
+            ModelFailed: its files conflict with those of other runs, or an input has changed.
         """
         checkout = self._checkout
         opened = opened.with_targets(checkout)
@@ -176,12 +195,13 @@ class RunFolder:
         checkout.held |= {path for path in appended.values() if str(path) in held}
         written = [path for output, path in found.items() if output.kind != "folder"]
         self._note_inputs(opened, written)
-        collected = Collected(warnings=self._inputs.warnings(self.manifest))
-        collected.warnings += missed_outputs(checkout, opened)
-        collected.warnings += collisions(checkout, opened, self._began_ns)
-        collected.warnings += own_tracking(Path(output.name) for output in found)
         if not self._is_dry:
             self._inputs.record_files(opened, self._loaded.written)
+        end_writing(checkout, opened)
+        expect_no_other_writer(checkout, opened, self._began_ns)
+        expect_steady_inputs(checkout, self._inputs.changed(self.manifest))
+        expect_no_missed_outputs(checkout, opened, sorted(self._declared))
+        collected = Collected(warnings=[*own_tracking(Path(output.name) for output in found)])
         if found:
             collected.outputs = Outputs(
                 checkout.version.id, name_of(self._loaded.program), (*found,)
@@ -219,6 +239,8 @@ class RunFolder:
     def _note_inputs(self, opened: Opened, written: Sequence[Path]) -> None:
         may_have_read = partial(self._may_have_read, opened)
         self.manifest |= self._inputs.manifest(opened, written, self._may_have_used, may_have_read)
+        if TOO_MANY in self.manifest.values():
+            self.beyond["reaches_out"] = True
 
     def _note_use(self, opened: Opened, for_later: Collection[str] = ()) -> None:
         # A run whose first steps were unobserved stays so.
@@ -227,6 +249,7 @@ class RunFolder:
         if for_later:
             read = read.difference(for_later)
         self.used = self._usage.record(events, read, self._earlier or NOTHING)
+        self.beyond = joined(self.beyond, self._loaded.beyond_files(opened.used or ()))
 
     def _may_have_used(self, name: str) -> bool:
         use = Use.of(self.used)

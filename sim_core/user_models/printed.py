@@ -1,7 +1,7 @@
 """What a model's process has printed during its current run.
 
 The output goes to a temporary file, and not into a pipe. The model goes on even if the file is not read,
-and the file is still there after a crash. Copied environment variables are hidden whenever it is read.
+and the file is still there after a crash. Secrets are hidden whenever it is read.
 """
 
 from __future__ import annotations

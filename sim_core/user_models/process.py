@@ -63,6 +63,7 @@ from quorumlab.sim_core.user_models.model_process.protocol import (
     MAX_TEXT_BYTES,
 )
 from quorumlab.sim_core.user_models.printed import PrintedOutput
+from quorumlab.sim_core.user_models.secret_values import Secrets
 from quorumlab.sim_core.user_models.shared_libraries import ForkedModel, LibraryServer
 from quorumlab.sim_core.user_models.stacks import stack_below
 
@@ -97,7 +98,7 @@ class ModelProcess:
         cwd: Path,
         variables: dict[str, str],
         own_folder: Path,
-        without_secrets: Callable[[str], str],
+        secrets: Secrets,
         server: LibraryServer | None = None,
     ) -> None:
         """Start the process, as a fork of `server` if there is one. Temporary files go into `own_folder`.
@@ -109,8 +110,8 @@ class ModelProcess:
         self._growth_mb = 0.0
         self._is_answering = False
         self._is_closed = False
-        self._output = PrintedOutput(without_secrets)
-        self._without_secrets = without_secrets
+        self._output = PrintedOutput(secrets.hidden)
+        self.secrets = secrets
         self.description: Description = {}
         self.has_crashed = False
         """Whether a signal that we did not send has ended the process during a request."""
@@ -233,8 +234,10 @@ class ModelProcess:
                 response = json.loads(line)
                 finished = "done" in response or "error" in response
                 self._is_answering = not finished
+                if own := response.pop("own_variables", None):
+                    self.secrets.add(own)
                 if "error" in response:
-                    raise ModelFailed(self._with_output(self._without_secrets(response["error"])))
+                    raise ModelFailed(self._with_output(self.secrets.hidden(response["error"])))
                 yield self._without_reported_secrets(response) if finished else response
                 if finished and request.get("isolation") in ("none", "reimport"):
                     self._first_mb = self._first_mb or response["rss_mb"]
@@ -259,7 +262,7 @@ class ModelProcess:
 
     def _without_reported_secrets(self, last: Any) -> Any:
         """Return a last response without secrets in its categories, or in names that come from printed words."""
-        hide = self._without_secrets
+        hide = self.secrets.hidden
         if "categories" in last:
             last["categories"] = {name: hide(value) for name, value in last["categories"].items()}
         if not self._output.size():

@@ -19,10 +19,12 @@ from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
+from quorumlab.sim_core.user_models.read_variables import changed_variables
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_seeds import without_seed_doubts
 from quorumlab.sim_core.user_models.stamp import has_current_stamp
+from quorumlab.sim_core.versions.fingerprints import TOO_MANY
 from quorumlab.sim_core.versions.store import (
     VersionStore,
     changed_files,
@@ -105,8 +107,12 @@ class ExternalProvenance(Provenance):
 
         if lost_tables(folder, details):
             return False
+        if changed_variables([details.get("variables")]):
+            return False
         if not details.get("inputs"):
             return True
+        if TOO_MANY in details["inputs"].values():  # nothing shows that the folder is unchanged
+            return False
         contents = _contents(settings.workspace, settings.frozen)
         if contents is None:
             return False

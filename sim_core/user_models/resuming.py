@@ -35,6 +35,7 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.read_variables import changed_variables
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.usage import usage_of
 from quorumlab.sim_core.versions.use import UsedFiles
@@ -55,6 +56,8 @@ class Saved:
     """The hashes of the inputs beyond the version that the run has needed so far (`versions/manifest.py`)."""
     used: Values = field(default_factory=dict)
     """The record of what the run has used of its version so far."""
+    beyond: Details = field(default_factory=Details)
+    """The environment variables that the run has read so far (`read_variables.py`)."""
     appended: dict[str, int] = field(default_factory=dict)
     """For each file that the run appends to, its size when a shorter result of the run was delivered.
 
@@ -126,12 +129,13 @@ def unpacked(saved: Saved, loaded: LoadedModel) -> Iterator[Values]:
 
 
 def has_same_inputs(saved: Saved, loaded: LoadedModel) -> bool:
-    """Return whether a run finds the files that its steps up to a checkpoint have used."""
+    """Return whether a run finds the files and variables that its steps up to a checkpoint have used."""
     checkout = loaded.checkout
     used = UsedFiles.of([vars(saved)])
     if used.contradicts(usage_of(checkout).contents):
         return False
-    return not used.changed_inputs(checkout.start)
+    is_changed = changed_variables([saved.beyond.get("variables")])
+    return not (is_changed or used.changed_inputs(checkout.start))
 
 
 def prove(

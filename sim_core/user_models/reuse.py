@@ -39,9 +39,9 @@ is deleted: a spoilt hash keeps its runs for the experiments that have them.
 
 The choice is made for all runs together, and another command may add a run right after it. So each result
 is tested once more when an experiment takes it (`can_reuse` and `can_share` in `provenance.py`), and so is
-each checkpoint (`resuming.has_same_inputs`). No record shows a change in an environment variable, at a
-URL, or in the data of a server such as PostgreSQL. That is what `fresh=true` is for. A SQLite database
-is different, because it is a file, whose changes are seen.
+each checkpoint (`resuming.has_same_inputs`). An environment variable that a run has read is an input
+like `prices.csv` (`read_variables.py`). No record shows a change at a URL or in the data of a server, so
+one run of such a model is repeated (`repeated_run.py`).
 
 `stored_trials` and `has_tried_reporters` look up what earlier experiments with the chosen code hash and
 the current stamp have stored.
@@ -61,6 +61,7 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.stamp import has_current_stamp
 from quorumlab.sim_core.user_models.stored_use import (
     changed_inputs,
+    changed_variables_of,
     has_runs,
     likely_code_hashes,
     used_in_version,
@@ -137,6 +138,7 @@ class _Chooser:
                 continue
             is_alike = Contents(then).hash == self.today.hash or self._all_runs_agree(then.code)
             start = self.today.version.start
+            is_alike = is_alike and not changed_variables_of(self.ledger, then.code, name)
             if is_alike and not changed_inputs(self.ledger, then.code, start, name):
                 return _Choice(then.code, then.outside)
         return None
@@ -167,6 +169,10 @@ class _Chooser:
         changed = changed_inputs(self.ledger, code_hash, self.today.version.start)
         if changed:
             return _Choice(content_hash([code_hash, changed]), changed)
+        # The values stay out of the hash, since they may be secrets. A third value spoils the next hash too.
+        if names := changed_variables_of(self.ledger, code_hash):
+            successor = content_hash([code_hash, names])
+            return _Choice(successor, dict.fromkeys(names, successor))
         # Another version has borrowed this hash, and one of its runs has used a file that differs today.
         if used_in_version(self.ledger, code_hash, self.program).contradicts(self.today):
             return _Choice(content_hash([code_hash, self.today.hash]), {})

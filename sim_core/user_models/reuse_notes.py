@@ -49,10 +49,6 @@ def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
     if too_large := too_large_in_words(version):
         yield too_large
     if ledger.has_steps(name):
-        yield (
-            "stored runs have the same code, data and libraries. If an environment variable, a "
-            "database or a URL has changed, use fresh=true"
-        )
         return
     named = VersionStore(ledger.workspace).expected(version.id)
     if config["check_seed"] and (shared := shared_paths(version, named)):

@@ -73,6 +73,7 @@ from quorumlab.sim_core.user_models.run_length import (
 )
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_warm_up import SharedWarmUp
+from quorumlab.sim_core.user_models.shared_writing import writing_again
 from quorumlab.sim_core.user_models.steps import Steps, by_name
 from quorumlab.sim_core.user_models.trials.check import Check
 from quorumlab.sim_core.versions.manifest import Opened, how_to_reach
@@ -332,6 +333,7 @@ class ExternalRun(SeparateProcess):
             why_started_over=self._why_started_over,
             inputs=dict(self._folder.manifest),
             used=dict(self._folder.used),
+            beyond=self._folder.beyond.copy(),
             appended=dict(self._folder.delivered),
             beginnings=dict(self._folder.beginnings),
             first_responses=self._check.steps[:KEPT_RESPONSES] if self._check else [],
@@ -370,6 +372,7 @@ class ExternalRun(SeparateProcess):
                 name: each | {"names": list(map(stored_name, each["names"]))}
                 for name, each in counters.items()
             }
+        details |= self._folder.beyond
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
         outputs = collected.outputs.entries if collected.outputs else ()
@@ -401,7 +404,8 @@ class ExternalRun(SeparateProcess):
         if self._check is not None:
             if twice := self._folder.appended_in_place(opened):
                 warnings.append(replace(APPENDED_TWICE, subjects=tuple(twice)))
-            self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
+            with writing_again(self._loaded.checkout, opened):
+                self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
         details |= self._verdict
         warnings += map(from_stored, details.get("warnings", ()))
         # Checkpoints of earlier releases hold warnings as plain text, and the resumed run may give the

@@ -19,12 +19,17 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.user_models.read_variables import changed_variables, in_words
 from quorumlab.sim_core.versions.use import Contents, Record, UsedFiles
 
 CODE_HASH, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
 USED, INPUTS = (cast(SUMMARIES.c.details[key], Text) for key in ("used", "inputs"))
+VARIABLES, INCIDENTAL, REACHES_OUT = (
+    cast(SUMMARIES.c.details[key], Text) for key in ("variables", "incidental", "reaches_out")
+)
 RESULTS = RUNS.join(SUMMARIES, RUNS.c.id == SUMMARIES.c.run)
 
 
@@ -75,13 +80,58 @@ def changed_inputs(
     All results with the code hash count, or only those of an `experiment`. Checkpoints do not count,
     since a run compares their inputs itself before it resumes (`resuming.has_same_inputs`).
     """
-    query = select(INPUTS).select_from(RESULTS).where(code_hash == CODE_HASH).distinct()
+    records = _distinct(ledger, INPUTS, code_hash, experiment)
+    return UsedFiles.of({"inputs": record} for record in records).changed_inputs(start)
+
+
+def changed_variables_of(
+    ledger: Ledger, code_hash: str, experiment: str | None = None
+) -> list[str]:
+    """Return the environment variables that a result has found otherwise, as messages name them.
+
+    The same results count as in `changed_inputs`.
+    """
+    records = _distinct(ledger, VARIABLES, code_hash, experiment)
+    return list(map(in_words, changed_variables(records)))
+
+
+def runs_to_repeat(ledger: Ledger, code_hash: str, program: str) -> list[tuple[str, str]]:
+    """Return the experiment and key of results that only a repeat can confirm, the latest first.
+
+    There is one for each point of each experiment.
+    """
+    links = EXPERIMENT_RUNS.c
+    is_linked = (links.run == RUNS.c.id) & (links.horizon == SUMMARIES.c.horizon)
+    runs = (
+        select(
+            *(links.experiment, links.point, RUNS.c.id, RUNS.c.run_key),
+            *(REACHES_OUT.label("reaches_out"), INCIDENTAL.label("incidental")),
+        )
+        .select_from(RESULTS.join(EXPERIMENT_RUNS, is_linked))
+        .where(_of(code_hash, program), links.run_state == State.FINISHED)
+        .where((REACHES_OUT != "null") | (INCIDENTAL != "null"))
+        .subquery()
+        .c
+    )
+    query = select(runs.experiment, func.min(runs.run_key), runs.reaches_out, runs.incidental)
+    query = query.group_by(runs.experiment, runs.point, runs.reaches_out, runs.incidental)
+    with ledger.reading() as connection:
+        rows = connection.execute(query.order_by(func.max(runs.id).desc())).all()
+    changed = {
+        text for text in {row.incidental for row in rows} if changed_variables([_parsed(text)])
+    }
+    return [(name, key) for name, key, reaches, text in rows if _parsed(reaches) or text in changed]
+
+
+def _distinct(
+    ledger: Ledger, detail: ColumnElement[str], code_hash: str, experiment: str | None
+) -> list[dict[str, Any]]:
+    query = select(detail).select_from(RESULTS).where(code_hash == CODE_HASH).distinct()
     if experiment is not None:
         own = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
         query = query.where(RUNS.c.id.in_(own))
     with ledger.reading() as connection:
-        texts = connection.execute(query).scalars().all()
-    return UsedFiles.of({"inputs": _parsed(text)} for text in texts).changed_inputs(start)
+        return [_parsed(text) for text in connection.execute(query).scalars()]
 
 
 def _of(code_hash: str, program: str) -> ColumnElement[bool]:

@@ -2,7 +2,8 @@
 
 The settings are Hydra's own. `env_set` has values that are stored and enter the key of a run.
 `env_copy` names variables of the command, such as a password. Their values are never stored, and
-`$NAME` stands for them wherever a model prints them.
+`$NAME` stands for them wherever a model prints them (`secret_values.py`). The variables that a model
+inherits and reads are in `read_variables.py`.
 
 The numbers of threads and the hash seed are always set, because results would otherwise differ between
 machines and between processes. They are not in a run's key unless the user sets them. Numba reads only its
@@ -22,6 +23,7 @@ from pydantic import AfterValidator, BeforeValidator, Field
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import Frozen, Texts
 from quorumlab.sim_core.text.messages import shown
+from quorumlab.sim_core.user_models.secret_values import Secrets
 
 ENV_SET = "hydra.job.env_set"
 ENV_COPY = "hydra.job.env_copy"
@@ -32,8 +34,6 @@ THREADS_ON_MACOS = "VECLIB_MAXIMUM_THREADS"
 NUMBA_THREADS = "NUMBA_NUM_THREADS"
 """It follows too, unless it is copied, or the model chooses its number itself."""
 HASH_SEED = "PYTHONHASHSEED"
-MIN_SECRET = 6
-"""Shorter values, such as `1` or `true`, occur in a text by chance."""
 
 
 def _as_name(name: str) -> str:
@@ -104,13 +104,13 @@ class JobSection(Frozen):
                 raise not_set(name)
         return {name: os.environ[name] for name in self.env_copy}
 
-    def without_secrets(self, text: str) -> str:
-        """Return a text with `$NAME` in place of each copied value."""
-        # The longest value comes first, since it may contain a shorter one.
-        for name, value in sorted(self.copied().items(), key=lambda pair: -len(pair[1])):
-            if len(value) >= MIN_SECRET:
-                text = text.replace(value, f"${name}").replace(repr(value)[1:-1], f"${name}")
-        return text
+    def secrets(self) -> Secrets:
+        """Return the values of this process that must not be stored.
+
+        Raises:
+            ConfigurationError: a variable of `env_copy` is not set.
+        """
+        return Secrets(os.environ, self.copied())
 
 
 class HydraSection(Frozen):

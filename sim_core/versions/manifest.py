@@ -17,7 +17,8 @@ A file that the run reaches through a link of its own making is listed under the
 
 `RunInputs` hashes the named paths before the run, and all of them at each checkpoint and at the end. If a
 file has changed in between, the run may have seen either content. It then gets `UNSTEADY`, which equals
-no hash, so that no other experiment reuses the run.
+no hash, so that no other experiment reuses the run. Unless runs have written the file themselves, the run
+also fails (`user_models/shared_writing.py`).
 
 `Opened` is the report of the model's process, from which all this is taken.
 """
@@ -38,16 +39,9 @@ from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout, outdated
-from quorumlab.sim_core.versions.fingerprints import (
-    MAX_FILES,
-    MISSING,
-    TOO_MANY,
-    files_at,
-    fingerprint,
-)
+from quorumlab.sim_core.versions.fingerprints import MAX_FILES, MISSING, files_at, fingerprint
 from quorumlab.sim_core.versions.mentions import absolute, existing, is_system, words_in
 from quorumlab.sim_core.versions.stamps import stamp_of
 from quorumlab.sim_core.versions.store import SHIPPED
@@ -208,8 +202,8 @@ class RunInputs:
         hashes |= {pattern: fingerprint(absolute(pattern, self._start)) for pattern in patterns}
         return dict(sorted(hashes.items()))
 
-    def warnings(self, manifest: Mapping[str, str]) -> list[Doubt]:
-        """Return what a reader of the results must know about these inputs.
+    def changed(self, manifest: Mapping[str, str]) -> list[str]:
+        """Return the inputs that have changed during this run, or since the experiment began.
 
         Raises:
             ModelFailed: this node of a cluster has other inputs than the driver.
@@ -225,28 +219,7 @@ class RunInputs:
                 "with. Give all nodes the same file. If the file is not an input of the model, "
                 "add it to ignore=[...]"
             )
-        unchecked = [name for name, found in manifest.items() if found == TOO_MANY]
-        return [
-            *(
-                Doubt(
-                    "input-changed",
-                    "{subject} changed while the experiment ran, so its runs may have read different data",
-                    (name,),
-                    "Run it again. If this is no input, add it to ignore=[...]",
-                )
-                for name in changed
-            ),
-            *(
-                Doubt(
-                    "input-unchecked",
-                    f"{{subject}} has more than {MAX_FILES:,} files, of which only those that Python opens "
-                    "are checked before reuse",
-                    (name,),
-                    "After a change to others, use fresh=true",
-                )
-                for name in unchecked
-            ),
-        ]
+        return changed
 
     def record_files(self, opened: Opened, record: WrittenFiles) -> None:
         """Record what the run has read in the project, and what it has written there through a link."""

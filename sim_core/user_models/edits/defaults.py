@@ -7,32 +7,19 @@ that JSON cannot hold are left out. Their names stay known as `others`, and a ru
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Container, Mapping
 from typing import Any
 
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.sim_core.user_models.model_process.calling.arguments import is_plain
 from quorumlab.sim_core.user_models.model_process.nested import key_text
+from quorumlab.sim_core.user_models.secret_values import is_secret
 
 Path = tuple[str, ...]
 Values = dict[str, Any]
 MAX_CHARACTERS = 1_000
 MAX_VALUES = 100
 """A large dictionary with more values is data. One with fewer is a section of settings."""
-SECRET = re.compile(
-    r"pass(word|wd|phrase)|(secret|token|credential)s?(?![a-z])"
-    r"|(api|access|private|secret|licen[cs]e|auth)_?key|(?<![a-z])(pwd|pass|auth(orization)?)$"
-)
-
-
-def is_secret(name: str) -> bool:
-    """Return whether a name looks like that of a secret.
-
-    >>> [is_secret(name) for name in ("apiKey", "DB_PASSWORD", "secretion", "tokenizer")]
-    [True, True, False, False]
-    """
-    return bool(SECRET.search(re.sub(r"(?<=[a-z])(?=[A-Z])|\W", "_", name).lower()))
 
 
 def split(

@@ -39,7 +39,7 @@ class Frames:
         self._stdlib = f"{found['stdlib']}/"
         self._home = found["home"]
         self._notebook: str = subject.request(0).get("notebook") or ""
-        self._hide = subject.settings.hydra.job.without_secrets
+        self._hide = subject.settings.hydra.job.secrets().hidden
         self._source = cache(self._read)
         self.frame = cache(self._frame)
 

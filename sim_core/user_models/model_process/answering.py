@@ -79,11 +79,12 @@ def answer(model: Target, request: Request, responses: IO[bytes]) -> Response:
             if "done" not in last and "error" not in last:
                 send(responses, last)
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
-        return {"error": format_error(error)}
+        return {"error": format_error(error), "own_variables": opened.own_variables()}
     return last | {
         "cpu_seconds": cpu_seconds() - used,
         "rss_mb": peak_rss_mb(),
         "opened": opened.report(),
+        "own_variables": opened.own_variables(),
     }
 
 

@@ -123,6 +123,7 @@ class Response(TypedDict, total=False):
     repeated_imports: tuple[float, str]  # their seconds, and why runs do not share them
     not_shared: str  # why `shared_libraries` or `sharing` cannot be used
     rss_mb: float
+    own_variables: dict[str, str]  # see `opened.own_variables`; also beside an error
     # The end of a task
     trial: Values
     collections: int

@@ -24,7 +24,7 @@ from .libraries import copy
 from .protocol import PACKAGE_FOLDER
 from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
 from .startup._quorumlab_links import stat
-from .startup._quorumlab_use import USES, SearchWatch
+from .startup._quorumlab_use import USES, VARIABLE, SearchWatch
 
 _read: dict[str, list[int] | None] = {}
 _extended: dict[str, list[int]] = {}
@@ -54,6 +54,10 @@ class _RunWatch(Watch):
             self.catch_up()
             _keep(kind, path, stamp)
 
+    def announce_writing(self, path: str) -> None:
+        if not self.is_paused:
+            super().announce_writing(path)
+
     def catch_up(self) -> None:
         if stat(self.journal).st_size > self.position:
             with Path(self.journal).open("rb") as file:
@@ -65,6 +69,7 @@ class _RunWatch(Watch):
 
 
 _watch = _RunWatch()
+_inherited: dict[str, str] = {}
 
 
 def install() -> None:
@@ -76,6 +81,7 @@ def install() -> None:
         _watch.journal = os.environ[JOURNAL] = str(journal)
         folders = filter(None, (str(Path(PACKAGE_FOLDER, "startup")), os.environ.get("PYTHONPATH")))
         os.environ["PYTHONPATH"] = os.pathsep.join(folders)
+    _inherited.update(os.environ)
     _watch.install()
     SearchWatch(_watch.note, _watch.may_be_of_project).install()
     if accessor := getattr(sys.modules["pathlib"], "_NormalAccessor", None):  # before Python 3.11
@@ -133,6 +139,23 @@ def forget_written(paths: Iterable[str]) -> None:
 def note_output(path: Path, *, is_appended: bool = False) -> None:
     """Record a file that another program is known to write."""
     _watch.note(APPEND if is_appended else UPDATE, os.path.normpath(path.absolute()))
+
+
+def announce_output(path: Path) -> None:
+    """Tell other runs that another program is about to write a file."""
+    _watch.announce_writing(str(path))
+
+
+def own_variables() -> dict[str, str]:
+    """Return the variables that were read, and that the model has set itself, as from a `.env` file.
+
+    quorumlab hides those that are secrets. It knows the inherited ones already.
+    """
+    names = (use.partition("=")[2] for use in list(_used) if use.startswith(f"{VARIABLE}:"))
+    values = {name: os.environ.get(name) for name in names}
+    return {
+        name: value for name, value in values.items() if value and value != _inherited.get(name)
+    }
 
 
 def report() -> dict[str, Any]:

@@ -55,6 +55,7 @@ from .calling.loading import (
     locate,
     own_modules,
 )
+from .calling.recorded_defaults import without_computed
 from .calling.reporters import BadReporter, Reporters
 from .calling.seeds import Seeds, with_seeds
 from .calling.source import names_used_as_seeds, syntax_trees, words_in
@@ -151,6 +152,8 @@ class PythonModel:
         # What a machine loads at every start, as `sitecustomize`, must not change a guess.
         trees = syntax_trees(f for n, f in own.items() if earlier.get(n) is not sys.modules[n])
         app = facts["signatures"][""] if facts["form"] == "hydra" else None
+        if app is None:  # the defaults of an app are in its YAML files
+            facts["signatures"] = without_computed(facts["signatures"], factory, own.values())
         return {
             **facts,
             "known": {"app": app, "used": used, "own": list(own), "is_shared": is_shared},

@@ -94,17 +94,17 @@ def likely_mesa_seed(
 
 
 def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:
-    """Return a string literal in which the values of `env_copy` are read from the environment.
+    """Return a string literal in which secrets are read from the environment.
 
     A parameter's default may hold such a secret. `'key=abc123'` then becomes
     `'key=$KEY'.replace('$KEY', os.environ['KEY'])`.
     """
-    job = settings.hydra.job
-    hidden = job.without_secrets(text[0])
+    secrets = settings.hydra.job.secrets()
+    hidden = secrets.hidden(text[0])
     if hidden == text[0]:
         return hidden
     expression = hidden
-    for name in sorted(job.env_copy, key=len, reverse=True):  # `$KEY` is a part of `$KEY_2`
+    for name in sorted(secrets.names, key=len, reverse=True):  # `$KEY` is a part of `$KEY_2`
         placeholder = f"${name}"
         if placeholder in hidden:
             expression += f".replace({placeholder!r}, os.environ[{name!r}])"

@@ -264,6 +264,8 @@ class ResultFile:
         self.patterns = patterns
         self.before = self._matches()
         self.old_content = b""
+        if "*" not in pattern:
+            opened.announce_output(self.folder / pattern)
         if (self.folder / pattern).is_file():
             with opened.unnoticed(), (self.folder / pattern).open("rb") as file:
                 self.old_content = file.read(MAX_TEXT_BYTES)

@@ -19,6 +19,8 @@ For example, the model's code gets these notes:
     os.system("Rscript fit.R")                      UNSEEN os.system
 
 An access through a link that the run has made is noted under the link's target (`_quorumlab_links.py`).
+The same watch notes variables, connections and programs (`_quorumlab_beyond.py`), and tells other runs
+about the shared files that this one writes (`_quorumlab_writers.py`).
 
 The model's process keeps its notes in memory (`../opened.py`). A Python that a run starts appends them
 to a file, the *journal*, from which the model's process collects them.
@@ -40,11 +42,15 @@ if TYPE_CHECKING:
     from typing import Any
 
 if TYPE_CHECKING or __package__:
+    from . import _quorumlab_beyond as beyond
     from . import _quorumlab_links as links
     from . import _quorumlab_use as use
+    from . import _quorumlab_writers as writers
 else:  # `sitecustomize` has imported this file, outside any package
+    import _quorumlab_beyond as beyond
     import _quorumlab_links as links
     import _quorumlab_use as use
+    import _quorumlab_writers as writers
 
 JOURNAL = "QUORUMLAB_JOURNAL"
 """The variable that names the journal."""
@@ -79,7 +85,7 @@ NEEDS_A_PATH = ("os.chdir", "os.chmod", "os.mkdir", "os.remove", "os.truncate", 
 NEEDS_A_TREE = ("os.link", "os.rmdir")
 EVENTS = frozenset(
     ("open", "import", "os.listdir", "os.scandir", "os.rename", "os.symlink", "subprocess.Popen")
-).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE)
+).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE, beyond.CONNECTS)
 TYPE_BITS = 0o170000  # these three are as in the module `stat`
 REGULAR_FILE = 0o100000
 FOLDER = 0o040000
@@ -92,6 +98,8 @@ class Watch:
     def __init__(self) -> None:
         self.journal = os.environ.get(JOURNAL, os.devnull)
         self._noted: set[tuple[str, str]] = set()
+        self._marks = ""
+        """The folder in which runs say which shared files they write."""
 
     @property
     def top(self) -> str:
@@ -101,11 +109,15 @@ class Watch:
     def may_be_of_project(self, path: str) -> bool:
         """Return whether a path is in the private copy, or at least in no library."""
         top = self.top
+        if self._marks and path.startswith(self._marks):
+            return False
         return path != self.journal and (_is_own(path) or (top != "" and path.startswith(top)))
 
     def install(self) -> None:
         """Start watching. Python cannot remove an audit hook, so this lasts as long as the process."""
+        self._marks = os.path.dirname(os.environ.get(writers.WRITER, ""))
         sys.addaudithook(self._audit)
+        beyond.VariableWatch(self.note, _is_own).install()
         for name in ("stat", "lstat", "access", "readlink"):
             original = getattr(os, name)
             watched = _Question(original, self).ask
@@ -133,6 +145,14 @@ class Watch:
         if path is not None:
             self.note(kind, path)
 
+    def announce_writing(self, path: str) -> None:
+        """Tell other runs that this one is about to write a file, unless the file is private."""
+        if self._marks and not os.path.realpath(path).startswith(self.top + os.sep):
+            try:  # noqa: SIM105
+                writers.mark(os.environ[writers.WRITER], path)
+            except (OSError, KeyError, ValueError):  # the worker leaves a mark when the run ends
+                pass
+
     def note_search(self, kind: str, file: Any, frame: Any) -> None:
         """Note a miss or a listing, if `frame` leads to the model's own code."""
         while frame and use.module_of(frame).partition(".")[0] in PATH_MODULES:
@@ -145,6 +165,8 @@ class Watch:
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         if event not in EVENTS:  # such as each call of `id`
             return
+        if event in beyond.CONNECTS or event in STARTS_A_PROGRAM or event == "subprocess.Popen":
+            self._on_reaching_out(event, arguments, sys._getframe().f_back)
         if event == "open":
             self._on_open(arguments[0], arguments[2])
         elif event == "import":
@@ -169,6 +191,13 @@ class Watch:
         elif event in CALLS_COMPILED_CODE and arguments[0] is not None:
             self._on_compiled_code(event, arguments[0], sys._getframe().f_back)
 
+    def _on_reaching_out(self, event: str, arguments: tuple[Any, ...], frame: Any) -> None:
+        if beyond.may_bring_data(frame):
+            self.note(use.REACHES_OUT, "")
+        if event in ("os.system", "subprocess.Popen"):
+            for name in beyond.names_in_command(arguments[0 if event == "os.system" else 1]):
+                self.note(use.VARIABLE, f"={name}")
+
     def _on_open(self, file: Any, flags: int) -> None:
         if isinstance(file, str) and file.endswith(links.USERS_LINKS):  # the watch's own reading
             return
@@ -192,6 +221,8 @@ class Watch:
             self._note_access(compiled_file, os.O_RDONLY)
         if use.may_open_files(module, compiled_file):
             self.note(use.UNSEEN, module)
+        if not beyond.COMPILED_CLIENTS.isdisjoint((module, module.partition(".")[0])):
+            self.note(use.REACHES_OUT, "")
 
     def _on_listing(self, folder: Any, frame: Any) -> None:
         self.note_search(LIST, folder, frame)
@@ -219,7 +250,7 @@ class Watch:
         self._note_at(links.lasting_path(os.fsdecode(file), self.top), flags)
 
     def _note_at(self, path: str, flags: int) -> None:
-        if path == self.journal or not _is_own(path):
+        if not (_is_own(path) and self.may_be_of_project(path)):
             return
         if use.BYTECODE in path:
             path = links.lasting_path(use.source_of(path), self.top)
@@ -237,6 +268,7 @@ class Watch:
             self.note(READ if found else MISS, path, stamp)
         if access == os.O_RDONLY:
             return
+        self.announce_writing(path)
         if flags & os.O_APPEND:
             self.note(APPEND, path, stamp)
         else:

@@ -43,7 +43,12 @@ IMPORTS_FROM = "imports from"
 UNSEEN = "unseen"
 CALLS_PYTHON = "calls Python"
 STARTED = "started"
-USES = frozenset((PATH, TREE, MODULE, IMPORTS_FROM, UNSEEN, CALLS_PYTHON, STARTED))
+VARIABLE = "variable"
+REACHES_OUT = "reaches out"
+"""These two are about what a run takes from beyond the files (`_quorumlab_beyond.py`)."""
+USES = frozenset(
+    (PATH, TREE, MODULE, IMPORTS_FROM, UNSEEN, CALLS_PYTHON, STARTED, VARIABLE, REACHES_OUT)
+)
 OPEN_THROUGH_PYTHON = (
     *("numpy.", "scipy.", "pandas.", "sklearn.", "statsmodels.", "threadpoolctl."),
     *("numba.", "llvmlite.", "matplotlib.", "contourpy.", "kiwisolver.", "PIL._imaging."),

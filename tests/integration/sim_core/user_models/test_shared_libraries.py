@@ -14,6 +14,7 @@ from quorumlab.sim_core.system.machine.operating_system import can_fork
 from quorumlab.sim_core.user_models import frozen
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.process import ModelProcess
+from quorumlab.sim_core.user_models.secret_values import Secrets
 
 pytestmark = [
     pytest.mark.cold_models,
@@ -103,7 +104,7 @@ def test_server_ends_if_its_command_dies_before_the_first_fork(tmp_path):
     (project / "model.py").write_text("import numpy\ndef run(): return 1")
     copy = {"top": str(project), "root": str(project), "modules": {}}
     variables = {COPY: json.dumps(copy), SHARE_AT: str(tmp_path / "socket")}
-    process = ModelProcess(None, "model.py:run", project, variables, tmp_path, str)
+    process = ModelProcess(None, "model.py:run", project, variables, tmp_path, Secrets({}))
     try:
         assert process.await_pause().keys() == {"done", "isolation_seconds"}
         process._process.stdin.close()  # as the system does when the command is killed

@@ -1,0 +1,204 @@
+"""Reuse follows what a model takes from variables, servers and other programs."""
+
+import json
+import os
+import re
+import sqlite3
+import threading
+import zipfile
+from contextlib import closing
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+
+import pytest
+
+from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.user_models import pool
+from tests.support.commands.inline import call
+from tests.support.commands.projects import command, first_run, ran, write
+
+ONCE = ("check_seed=false", "experiment.replicates=1")
+REPEATED = "one stored run is repeated"
+KEY = "made-up/zqxw+9d1e"
+
+
+def function(expression, before=""):
+    write({"m.py": f"import os, subprocess\n{before}\ndef f(x=0, seed=0): return {expression}"})
+
+
+def result(*overrides, model="m.py:f", name=None):
+    """Return the results of a new experiment, and whether it has reused a run."""
+    done = ran("--model", model, *ONCE, *overrides, name=name)
+    return done.values("result"), bool(re.search(r"[1-9] reused", done.said))
+
+
+@pytest.mark.parametrize(
+    ("expression", "before"),
+    [
+        ("TAX", "TAX = int(os.environ.get('TAX', 0))"),
+        ("int(os.environ['TAX']) if 'TAX' in os.environ else 0", ""),
+        ("int({**os.environ}.get('TAX', 0))", ""),
+        ("int(subprocess.getoutput('echo ${TAX:-0}'))", ""),
+    ],
+)
+def test_variable_that_the_model_reads_is_an_input(expression, before, monkeypatch):
+    function(expression, before)
+    assert result() == ([0], False)
+    monkeypatch.setenv("TAX", "3")
+    assert result() == ([3], False)
+    monkeypatch.setenv("TAX", "5")
+    assert result() == ([5], False)
+    monkeypatch.setenv("TAX", "3")
+    for name in ("SHLVL", "OLDPWD", "SSH_TTY", "COLUMNS"):
+        monkeypatch.setenv(name, "99")
+    assert result() == ([3], True)
+
+
+def test_variable_that_only_one_point_reads_is_not_mixed(monkeypatch):
+    function("x and int(os.environ['TAX'])")
+    for tax in (1, 2):
+        monkeypatch.setenv("TAX", str(tax))
+        assert result("-m", "parameters.x=1,0")[0] == [tax, 0]
+
+
+def test_resume_refuses_another_value_and_run_starts_over(monkeypatch):
+    monkeypatch.setenv("TAX", "1")
+    result(model="echo result: $TAX #{seed}", name="a")
+    monkeypatch.setenv("TAX", "2")
+    done = call("resume", "a", "experiment.replicates=2", columns=400)
+    assert (done.code, "have read $TAX, which is different now" in done.err) == (2, True), done
+    assert "$TAX changed" in command("echo result: $TAX #{seed}", "experiment.name=a").err
+    monkeypatch.setenv("TAX", "1")
+    assert call("resume", "a", "experiment.replicates=2").code == 0
+
+
+def test_checkpoint_of_another_value_is_not_resumed(monkeypatch):
+    code = """
+        import os
+        class M:
+            def __init__(self, seed=0): self.result = int(os.environ["TAX"])
+            def step(self): self.result += 10
+    """
+    write({"m.py": code})
+    monkeypatch.setenv("TAX", "1")
+    spec = first_run("m.py:M", "simulation.steps=4", "checkpoint.every=2")
+    checkpoint = next(simulate(spec)).checkpoint
+    assert list(simulate(spec, checkpoint))[-1].details["variables"].keys() == {"TAX"}
+    monkeypatch.setenv("TAX", "2")
+    pool.loaded_model_of(spec.config).follow_environment()
+    assert list(simulate(spec, checkpoint))[-1].metrics == {"result": 42}
+
+
+def test_variable_of_a_library_counts_only_if_a_repeat_differs(tmp_path, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"))
+    library = "import os\nLOUD = os.getenv('LOUD')\nRATE = int(os.getenv('RATE', 1))"
+    write({"../site-packages/lib.py": library})
+    function("lib.RATE", "import lib")
+    result()
+    monkeypatch.setenv("UNREAD", "1")
+    assert REPEATED not in command("m.py:f").out
+    monkeypatch.setenv("LOUD", "1")
+    assert result() == ([1], True)
+    monkeypatch.setenv("RATE", "4")
+    assert result() == ([4], False)
+
+
+@pytest.fixture
+def server():
+    class Price(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.server.n_requests += 1
+            self.send_response(200 if self.server.price else 500)
+            self.end_headers()
+            self.wfile.write(str(self.server.price).encode())
+
+        def log_message(self, *_):
+            pass
+
+    with HTTPServer(("127.0.0.1", 0), Price) as found:
+        found.price, found.n_requests = 1, 0
+        threading.Thread(target=found.serve_forever, args=(0.01,), daemon=True).start()
+        address = f"http://127.0.0.1:{found.server_port}"
+        opener = "from urllib.request import ProxyHandler, build_opener"
+        function(f"x + int(build_opener(ProxyHandler({{}})).open('{address}').read())", opener)
+        yield found
+        found.shutdown()
+
+
+def test_one_run_shows_whether_a_server_has_other_data(server):
+    sweep = ("-m", "parameters.x=10,20")
+    assert result(*sweep, name="a") == ([11, 21], False)
+    server.n_requests = 0
+    assert (result(*sweep), server.n_requests) == (([11, 21], True), 1)
+    server.price = 2
+    assert result(*sweep, name="a") == ([12, 22], False)
+    assert result(*sweep) == ([12, 22], True)
+    server.price = 0
+    done = command("m.py:f")
+    assert (done.code, "fresh=true" in done.err) == (2, True), done
+
+
+def test_resume_does_not_mix_the_data_of_a_server(server):
+    result(name="a")
+    server.price = 2
+    done = call("resume", "a", "experiment.replicates=2")
+    assert REPEATED in done.out, done
+    runs = json.loads(Path("workspace/experiments/a/summary.json").read_text())["runs"]
+    assert [run["metrics"]["result"] for run in runs] == [2, 2]
+
+
+def test_drawing_again_simulates_nothing(server):
+    sweep = ("-m", "parameters.x=10,20")
+    result(*sweep, name="a")
+    server.n_requests = 0
+    result(*sweep, "+titles.x=Distance", name="a")
+    assert call("resume", "a").code == 0
+    assert server.n_requests == 0
+
+
+def test_program_without_a_seed_can_be_extended():
+    write({"m.sh": "echo result: $$"})
+    (first,), _ = result("parameters.x=1", model="sh m.sh {x}", name="a")
+    assert call("resume", "a", "experiment.replicates=2").code == 0
+    runs = json.loads(Path("workspace/experiments/a/summary.json").read_text())["runs"]
+    assert runs[0]["metrics"]["result"] == first
+
+
+def files_with(text):
+    return [p for p in Path("workspace").rglob("*") if p.is_file() and text in p.read_bytes()]
+
+
+def test_key_from_the_environment_reaches_no_file(monkeypatch):
+    code = """
+        import os, urllib.parse
+        KEY = os.environ["WEATHER_KEY"]
+        def f(x=0, mode="fast", header=KEY[::-1], site={"login": KEY[4:], "rate": 2}, seed=0):
+            print("asking with", KEY)
+            if x:
+                raise OSError("401 for /?id=" + urllib.parse.quote_plus(KEY))
+            return len(header) + len(site["login"]) + site["rate"]
+    """
+    write({"m.py": code})
+    monkeypatch.setenv("WEATHER_KEY", KEY)
+    assert result("parameters.site.rate=100", name="a")[0] == [17 + 13 + 100]
+    assert result("parameters.header=ab", "parameters.site.login=c")[0] == [2 + 1 + 2]
+    assert files_with(b"mode: fast")
+    failed = command("m.py:f", "parameters.x=1")
+    assert "401 for /?id=$WEATHER_KEY" in failed.out + failed.err
+    assert not files_with(b"zqxw") + files_with(b"wxqz")
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger:
+        (details, *_) = ledger.execute("select details from summary").fetchone()
+    stored_hash = json.loads(details)["variables"]["WEATHER_KEY"].encode()
+    assert call("archive", "a", "../a.zip").code == 0
+    with zipfile.ZipFile("../a.zip") as archive:
+        contents = b"".join(map(archive.read, archive.namelist()))
+    assert b"zqxw" not in contents
+    assert stored_hash not in contents
+
+
+def test_key_that_the_model_loads_itself_is_hidden_in_errors():
+    load = "os.environ['API_TOKEN'] = 'zqxw'.upper() + 'hidden'"
+    function("int(os.environ['API_TOKEN'])", load)
+    assert "API_TOKEN" not in os.environ
+    assert command("m.py:f").code == 1
+    assert not files_with(b"ZQXW")
