@@ -114,6 +114,8 @@ NOT_IN_KEYS = {
 IN_KEYS = ExternalSettings.model_fields.keys() - NOT_IN_KEYS
 FROM_THE_TRIAL = {"stop_when", "read_again", "extras"}
 """The fields of a stepped model's binding that the code and the settings alone do not determine."""
+OLD_DEFAULT_STEPS = 100
+"""Up to 0.8.0, runs had this length if the user set none. An experiment that starts over loses it."""
 UNDEFINED = np.array(np.nan, "<f8").tobytes()[-2:]
 """The bytes that tell the NaN of a record from all numbers."""
 
@@ -218,7 +220,10 @@ class External(
         return self._renewed(values)
 
     def _renewed(self, values: dict[str, Any]) -> dict[str, Any]:
-        if self.own_steps(values):  # the stored horizon may be that of another point
+        was_guessed = "steps" in (values["binding"] or {}).get("guessed", ())
+        is_old_default = was_guessed and values["simulation"]["steps"] == OLD_DEFAULT_STEPS
+        # With a length of its own, a point may have been stored with the horizon of another point.
+        if is_old_default or self.own_steps(values):
             values = values | {"simulation": values["simulation"] | {"steps": None}}
         if values["frozen"]:
             return self._bound(_settings_in(values), values)

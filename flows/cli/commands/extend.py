@@ -72,7 +72,7 @@ def extended(
     keeps_old = continuation_of(config).starts_over_when_extended
     for key, value in {"experiment.keep_old": keeps_old, **keys}.items():
         _set_dotted_key(values, key, value)
-    grown = config.with_settings(values)
+    grown = config.with_settings(_with_chosen_steps(values) if STEPS in keys else values)
     before = config.experiment
     after = grown.experiment
     if before.until is not None and after.until is None:
@@ -114,7 +114,16 @@ def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
             f"the runs of {name} cannot get more steps: its model has no steps, takes their number as an input, "
             f"or ignores its seed. {INSTEAD}"
         )
-    if "simulation" not in point.settings:
-        return point
-    longer = {"simulation": point.settings["simulation"] | {"steps": steps}}
-    return point.model_copy(update={"settings": point.settings | longer})
+    settings = _with_chosen_steps(point.settings)
+    if "simulation" in settings:
+        settings = settings | {"simulation": settings["simulation"] | {"steps": steps}}
+    return point.model_copy(update={"settings": settings})
+
+
+def _with_chosen_steps(values: dict[str, Any]) -> dict[str, Any]:
+    """Return settings whose binding, if they have one, no longer calls the number of steps a guess."""
+    binding = values.get("binding")
+    if not binding:
+        return values
+    guessed = [name for name in binding["guessed"] if name != "steps"]
+    return values | {"binding": binding | {"guessed": guessed}}

@@ -7,6 +7,7 @@ import signal
 import sqlite3
 from contextlib import closing, contextmanager
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -96,12 +97,14 @@ def test_new_policy_takes_no_warm_up():
 
 
 def test_new_experiment_takes_no_trial(monkeypatch):
-    wrong = first_steps.FirstLook(running="other")
-    with another_release(), monkeypatch.context() as patch:
-        patch.setattr(first_steps, "_try_out", lambda *_: wrong)
-        write({"walk.py": WALK.replace("self.x += ", "self.running = False; self.x += ")})
-        assert ran(*WORDS).values("x") == by_hand(2)
-    assert ran(*WORDS).values("x") == by_hand(2, 1)
+    try_out = Mock(wraps=first_steps._try_out)
+    monkeypatch.setattr(first_steps, "_try_out", try_out)
+    with another_release():
+        ran(*WORDS)
+        ran(*WORDS)
+    assert try_out.call_count == 1
+    ran(*WORDS)
+    assert try_out.call_count == 2
 
 
 def test_command_with_the_name_of_an_old_experiment_keeps_it_whole():
@@ -142,6 +145,20 @@ def test_resume_starts_over_if_the_run_differs():
     text = said("resume", "e", "experiment.replicates=3")
     assert results("e") == by_hand(3)
     assert results(kept(text)) == old.values("x")
+
+
+def test_experiment_that_starts_over_does_not_inherit_the_old_default_length():
+    write({"walk.py": WALK.replace("self.running = True", "")})
+    with another_release(has_other_seeds=True):
+        ran(*WORDS, "simulation.steps=100", "checkpoints=false", name="e")
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
+        by_default = "json_insert(config, '$.binding.guessed[#]', 'steps')"
+        ledger.execute(f"UPDATE experiment SET config = {by_default}")
+    refused = call("resume", "e", "experiment.replicates=3", columns=400)
+    assert refused.code == 2
+    assert "simulation.steps" in refused.err
+    said("resume", "e", "experiment.replicates=3", "simulation.steps=100")
+    assert results("e") == by_hand(3, 100)
 
 
 def test_experiment_from_before_0_8_has_one_note_and_starts_over():
