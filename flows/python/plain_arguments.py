@@ -128,8 +128,9 @@ class Arguments:
             ]
         for name, value in () if parameters.is_table else (self.parameters or {}).items():
             if type(value) in (tuple, set) and isinstance(defaults.get(name), int | float):
-                self.warnings.append(
-                    f"{name} gets the whole {type(value).__name__}. To sweep it, pass a list."
+                raise ConfigurationError(
+                    f"{name} takes a number, but would get the whole {type(value).__name__}",
+                    advice=f"To sweep it, pass a list. To pass it whole, write [{value!r}]",
                 )
         rows = parameters.rows(is_exact=callable(self.model))
         change = InterventionArgument(self.intervention)

@@ -29,9 +29,9 @@ A model from a script is copied only if importing the script would give a differ
    other modules.
 5. `draft.py` executes each statement as soon as it is added to the model file, and `outline.py`
    compares the copy with the original. If they differ, the model is rejected.
-6. `lost_changes.py` warns if other modules were changed in ways that the model file does not
-   reproduce. `left_state.py` warns about state that an earlier call of the model has left in the
-   copied variables. `lookups.py` contains helper functions for all modules that analyse source
+6. `lost_changes.py` finds changes to other modules that the model file does not
+   reproduce. `left_state.py` finds state that an earlier call of the model has left in the
+   copied variables. Both lead to `refusals.py`. `lookups.py` contains helper functions for all modules that analyse source
    code.
 
 `kernel.py`, `progress.py` and `charts.py` adapt errors, progress and charts to a notebook.

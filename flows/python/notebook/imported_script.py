@@ -9,7 +9,7 @@ to decide whether that matters. In this example, the model reads `PRICES` and `L
     PRICES, LIMIT = np.load("prices.npy"), 5
     if __name__ == "__main__":
         print(LIMIT, max(PRICES))  # harmless, like a call of the model
-        tidy(PRICES)               # a possible change: copy, or else import with a warning
+        tidy(PRICES)               # a possible change: copy, or else refuse
         LIMIT = 10                 # a certain change: the script is never imported
 
 It must also be safe to execute the top level again. It is not safe if the top level gives different

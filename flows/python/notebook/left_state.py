@@ -19,7 +19,7 @@ value alone does not show which code filled it, so a `Reader` analyses the sourc
 
 Names are resolved to the objects in memory, so a change is also found through an alias, an argument
 or `self`. Objects that the model creates during a call are not in memory, and are ignored. The
-analysis can give both false positives and false negatives, so it only leads to a warning.
+analysis can give both false positives and false negatives, so its refusal accepts any reset (`refusals.py`).
 """
 
 from __future__ import annotations
@@ -244,6 +244,16 @@ class Reader:
     def _assign(self, targets: list[ast.expr], value: ast.expr, scope: Scope) -> None:
         is_alias = scope.local is not None and all(word_of(t) in scope.local for t in targets)
         known = self._resolve(value, scope) if is_alias else self._use(value, scope)
+        is_same_object = isinstance(value, ast.Name | ast.Attribute) or (
+            isinstance(value, ast.Subscript) and isinstance(value.slice, ast.Constant)
+        )
+        if (
+            self.model is not UNKNOWN
+            and is_same_object
+            and known
+            and type(known.value) not in ATOMS
+        ):
+            scope = replace(scope, is_certain=False)  # `seen = config.SEEN` resets nothing
         for target in targets:
             self._store(target, scope, known)
 
@@ -454,7 +464,8 @@ def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]
     if not script.is_model_called:
         return LeftState([], [])
     reader = Reader(cells)
-    reader.follow(Known(model, getattr(model, "__name__", "")), {}, Scope(cells.variables))
+    name = getattr(model, "__name__", "")
+    reader.follow(Known(model, name, (_slot(cells.variables, name),)), {}, Scope(cells.variables))
     changes = list(reader.changes.values())
     # A model may also clear its containers at the end of a call.
     emptied = {c.way[-1] for c in changes if isinstance(c.holder, CONTAINERS) and not c.holder}
@@ -513,8 +524,10 @@ def _local_names(function: FunctionType, given: Arguments) -> dict[str, Known | 
     local: dict[str, Known | None] = dict.fromkeys(names_in_code)
     positional = code.co_varnames[: code.co_argcount]
     defaults = dict(zip(reversed(positional), reversed(function.__defaults__ or ()), strict=False))
+    # Defining the function again gives it new defaults.
+    way = (_slot(function.__globals__, function.__qualname__.partition(".")[0]),)
     for name, value in (defaults | (function.__kwdefaults__ or {}) | enclosed_by(function)).items():
-        local[name] = Known(value, name)
+        local[name] = Known(value, name, way)
     names = dict(enumerate(positional))
     for key, known in given.items():
         name = names.get(key, "") if isinstance(key, int) else key

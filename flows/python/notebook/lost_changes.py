@@ -13,7 +13,7 @@ statements are searched for:
 A statement may also modify a module's object through an alias, as after `table = rates.TABLE`.
 `aliases_changed` finds these objects, and their current contents are written to the generated model
 file. A later `reload` of the module undoes a change. The search only reads source code and can be
-wrong, so it produces warnings rather than errors.
+wrong, so its refusal says how to undo a harmless change (`refusals.py`).
 """
 
 from __future__ import annotations
@@ -21,9 +21,7 @@ from __future__ import annotations
 import ast
 import inspect
 import re
-import sys
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import NamedTuple
 
@@ -31,7 +29,6 @@ from quorumlab.flows.python.imported.bytecode import functions_in
 from quorumlab.flows.python.imported.sources import (
     DEFINITIONS,
     FUNCTIONS,
-    file_of,
     is_own,
     names_bound_by,
     sources_of,
@@ -51,17 +48,13 @@ class LostChange(NamedTuple):
     """A statement that changes a module in this process, but not in the runs."""
 
     statement: ast.AST
-    file: str
-    """The name of the user's file whose module is changed, or an empty string for a library."""
+    module: str
+    """The name of the user's module that is changed, or an empty string for a library."""
 
-    def __str__(self) -> str:
-        line = shortened(ast.unparse(self.statement).partition("\n")[0])
-        if not self.file:
-            return f"`{line}` does not reach the runs. Make this call inside the model."
-        return (
-            f"`{line}` does not reach the runs, which import {self.file} again. "
-            "Make this change in that file or inside the model, or pass the value as a parameter."
-        )
+    @property
+    def line(self) -> str:
+        """The start of the statement."""
+        return shortened(ast.unparse(self.statement).partition("\n")[0])
 
 
 class ChangedAlias(NamedTuple):
@@ -71,7 +64,7 @@ class ChangedAlias(NamedTuple):
     value: object
     """The modified object. If the alias is a loop variable, this is the container that the loop
     iterates over."""
-    file: str
+    module: str
 
 
 def aliases_changed(cells: Cells, parts: ModuleParts) -> list[ChangedAlias]:
@@ -87,9 +80,7 @@ def aliases_changed(cells: Cells, parts: ModuleParts) -> list[ChangedAlias]:
             for loop in (node for node in cells.executed if isinstance(node, ast.For)):
                 if name in names_bound_by(loop.target) and statement in ast.walk(loop):
                     value = value_at(iterated_by(loop.iter), variables)
-            aliases.append(
-                ChangedAlias(statement, value, Path(file_of(sys.modules[place[0]])).name)
-            )
+            aliases.append(ChangedAlias(statement, value, place[0]))
     return aliases
 
 
@@ -116,14 +107,17 @@ def lost_changes(
         copied: The IDs of the objects whose current contents are in the model file. Changes to them
             reach the runs too.
     """
-    file_by_id: dict[int, str] = {}
+    module_by_id: dict[int, str] = {}
     for source in (source for module in filter(is_own, modules) for source in sources_of(module)):
         members = (v for v in vars(source.module).values() if not isinstance(v, ModuleType))
-        file_by_id = (
-            dict.fromkeys(map(id, [source.module, *members]), source.path.name) | file_by_id
+        module_by_id = (
+            dict.fromkeys(map(id, [source.module, *members]), source.module.__name__) | module_by_id
         )
     last_changes: dict[str, ast.AST] = {}
+    ahead = cells.script.ahead if cells.script else set()
     for statement in cells.executed:
+        if statement in ahead:
+            continue
         if set_up is not None and statement in set_up.carried:
             continue
         statement_aliases = [alias for alias in aliases if alias.statement is statement]
@@ -133,17 +127,19 @@ def lost_changes(
                 for a in statement_aliases
                 if id(a.value) not in copied and id(a.value) not in map(id, passed)
             )
-            last_changes |= {alias.file: statement for alias in lost}
+            last_changes |= {alias.module: statement for alias in lost}
             continue
         match statement:
             case ast.Expr(ast.Call(function, [module])) if ast.unparse(function).endswith("reload"):
-                last_changes.pop(file_by_id.get(id(_owners(module, cells)[-1]), ""), None)
+                last_changes.pop(module_by_id.get(id(_owners(module, cells)[-1]), ""), None)
         for target in (*_changed_by(statement), *_setters_in(statement, cells)):
             owners = [id(owner) for owner in _owners(target, cells) if owner is not None]
-            if owners and owners[0] in file_by_id and not {*owners} & {*map(id, passed)}:
-                last_changes[file_by_id[owners[0]]] = statement
+            if owners and owners[0] in module_by_id and not {*owners} & {*map(id, passed)}:
+                last_changes[module_by_id[owners[0]]] = statement
     of_libraries = [LostChange(statement, "") for statement in (set_up.left_out if set_up else ())]
-    return [LostChange(statement, file) for file, statement in last_changes.items()] + of_libraries
+    return [
+        LostChange(statement, module) for module, statement in last_changes.items()
+    ] + of_libraries
 
 
 def _setters_in(statement: ast.AST, cells: Cells) -> Iterator[ast.expr]:

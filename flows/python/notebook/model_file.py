@@ -154,7 +154,7 @@ def model_file(
         model: The function or class, or None if the file needs only parameter values.
         choices: For each parameter that takes objects, its values by label.
         passed: The objects that are passed as parameters. The runs get them in their current state,
-            so changes to them cause no warning.
+            so changes to them cause no refusal.
         home: The module of the model, if the model is imported by the runs rather than copied.
 
     Raises:

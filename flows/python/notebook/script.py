@@ -76,6 +76,28 @@ class Script:
         return list(dict.fromkeys(statements))
 
     @cached_property
+    def ahead(self) -> set[ast.AST]:
+        """The statements that have certainly not been executed, because they follow the running call."""
+        names = [node.id for node in ast.walk(self.tree) if isinstance(node, ast.Name)]
+        found: set[ast.AST] = set()
+        for call in self.calls:
+            node: ast.AST = self.tree
+            while inner := next(
+                (c for c in statements_in(node) if hasattr(c, "lineno") and _contains(c, call)),
+                None,
+            ):
+                is_repeated = isinstance(node, FUNCTIONS) and names.count(node.name) != 1
+                if is_repeated or isinstance(node, ast.For | ast.While):
+                    return found
+                if not isinstance(inner, FUNCTIONS):  # a definition may stand above its callers
+                    later = (c for c in ast.iter_child_nodes(node) if _begins_after(c, call))
+                    found.update(*([c, *statements_in(c, FUNCTIONS)] for c in later))
+                node = inner
+            if isinstance(node, ast.For | ast.While):
+                return found
+        return found
+
+    @cached_property
     def called(self) -> list[ast.FunctionDef | ast.AsyncFunctionDef]:
         """The functions that are part of the script's own flow, such as `main()` and `load_data()`.
 
@@ -112,9 +134,14 @@ def _position_of(frame: FrameType) -> Position:
     return line or frame.f_lineno, column or 0
 
 
-def _contains(node: ast.stmt, position: Position) -> bool:
+def _begins_after(node: ast.AST, position: Position) -> bool:
+    is_executed = isinstance(node, ast.stmt) and not isinstance(node, FUNCTIONS)
+    return is_executed and (node.lineno, node.col_offset) > position  # type: ignore[attr-defined]
+
+
+def _contains(node: Any, position: Position) -> bool:
     end = node.end_lineno or 0, node.end_col_offset or 0
-    return (node.lineno, node.col_offset) <= position <= end
+    return bool((node.lineno, node.col_offset) <= position <= end)
 
 
 def _statements_before(node: ast.AST, position: Position) -> Iterator[ast.stmt]:

@@ -43,6 +43,10 @@ model file must not contain a password."""
 FELT_EVERYWHERE = frozenset({"sys", "os", "warnings", "logging", "decimal", "numpy"})
 """Packages whose settings can affect a model that does not import them."""
 CHANGING_METHODS = ("update", "append", "extend", "insert", "add", "remove", "pop", "clear")
+ONLY_DISPLAY = re.compile(
+    r"(matplotlib|seaborn)\.|numpy\.set_printoptions|pandas\.set_option\('display"
+)
+"""Matches the calls that the runs can do without, by their full name and their arguments."""
 ONLY_MESSAGES = ("logging.", "warnings.")
 IMMUTABLE = (type(None), int, float, complex, str, bytes, range, PurePath)
 
@@ -72,7 +76,7 @@ class SetUp:
             elif name := self._setting_called_by(node):
                 if self._can_repeat(node, name):
                     self.carried.append(node)
-                elif not name.startswith(ONLY_MESSAGES):
+                elif node not in self.script.ahead and _may_change_numbers(node, name):
                     self.left_out.append(node)
 
     def write(self, writer: Definitions) -> None:
@@ -280,6 +284,11 @@ class SetUp:
         counts.update(node.arg for node in nodes if isinstance(node, ast.arg))
         counts.update(node.name for node in nodes if isinstance(node, DEFINITIONS))
         return counts
+
+
+def _may_change_numbers(call: ast.AST, name: str) -> bool:
+    arguments = ast.unparse(call).partition("(")[2]
+    return not (name.startswith(ONLY_MESSAGES) or ONLY_DISPLAY.match(f"{name}({arguments}"))
 
 
 def _names_in(node: ast.AST) -> list[str]:

@@ -32,7 +32,7 @@ from quorumlab.flows.python.notebook.cells import Cells
 from quorumlab.flows.python.notebook.earlier_runs import ABOUT_TOP_LEVEL, Form, Place
 from quorumlab.flows.python.notebook.imported_script import ImportedScript
 from quorumlab.flows.python.notebook.left_state import left_state
-from quorumlab.flows.python.notebook.lost_changes import lost_changes
+from quorumlab.flows.python.notebook.lost_changes import LostChange, lost_changes
 from quorumlab.flows.python.notebook.model_file import (
     Choices,
     ModelFile,
@@ -40,25 +40,17 @@ from quorumlab.flows.python.notebook.model_file import (
     model_file,
     path_of_file,
 )
+from quorumlab.flows.python.notebook.refusals import (
+    refusal_of_guarded_code,
+    refusal_of_left_state,
+    refusal_of_lost_changes,
+)
 from quorumlab.sim_core.errors import ConfigurationError, FileWriteError
 from quorumlab.sim_core.text.messages import listed
 
 NEW_GENERATORS = (
     "The model reads a random generator that was made outside it: {}. Each run gets a new one, made from "
     "its own seed. To repeat a run by hand, make the generator inside the model from a parameter `seed`."
-)
-MAY_BE_CHANGED = (
-    "The runs import {file}, so they miss what is done to {names} under "
-    '`if __name__ == "__main__":`. If the model needs that, move it above that line.'
-)
-READS_SURROUNDINGS = (
-    "The runs import {}, which reads the environment, the date or a server. Finished runs are reused "
-    'even if those give other values. In that case, pass "fresh=true".'
-)
-LEFT_STATE = (
-    "The model was called before this experiment, and changes {}. Every run starts with the values "
-    "that this call left there. Reset such a variable at the start of the model, or create it "
-    "inside the model."
 )
 
 
@@ -103,19 +95,28 @@ def _import_model(model: Any, choices: Choices, passed: Sequence[object], files:
     way = Way(model_overrides(model))
     module = sys.modules.get(getattr(model, "__module__", ""))
     lost = lost_changes(Cells.of(), [module] if module else [], [model, *passed])
+    _expect_no_lost_change(lost, model=None)
     if choices:
         file = model_file(_title_of(model), None, choices, passed, module)
+        _expect_no_lost_change(file.lost, model=None)
         files.enter_context(file.in_place())
         way.lookups = file.lookups
         way.warnings = _warnings_of(file)
-    way.warnings += [text for text in map(str, lost) if text not in way.warnings]
     return way
 
 
 def _use_model_file(model: Any, file: ModelFile, files: ExitStack) -> Way:
+    if file.left_state:
+        raise refusal_of_left_state(file.left_state)
+    _expect_no_lost_change(file.lost, model)
     files.enter_context(file.in_place())
     overrides = model_overrides(model, f"{file.path}:{file.model}")
     return Way(overrides, file.lookups, _warnings_of(file))
+
+
+def _expect_no_lost_change(changes: Sequence[LostChange], model: Any) -> None:
+    if changes:
+        raise refusal_of_lost_changes(changes, is_script=Cells.of(model).script is not None)
 
 
 @dataclass
@@ -133,14 +134,14 @@ class _ScriptWays:
 
         Raises:
             UserError: The code under the `__main__` guard changes something that the model reads,
-                and the model cannot be copied.
+                and the model cannot be copied. Or see `refusals`.
         """
         script = self.script
         if script.changes:
             return self._copy_model(self._file)
         if script.doubts or not script.is_repeatable:
-            if script.can_be_executed_again and (way := self._import_to_avoid_left_state()):
-                return way
+            if script.can_be_executed_again and not script.doubts and self._has_left_state():
+                return self._import_script() if script.needs_own_name else self._import_top_level()
             return self._copy_if_complete() or self._import_script()
         stored_form = self._stored.get(self.place.experiment)
         # If earlier runs imported the script itself, they can be reused only if the new runs import
@@ -165,33 +166,24 @@ class _ScriptWays:
     def _copy_if_complete(self) -> Way | None:
         """Copy the model, or return None if that fails or would lose a top-level side effect."""
         try:
-            if any(
-                change.statement in self.script.executed_by_import for change in self._file.lost
-            ):
-                return None
-            return self._copy_model(self._file)
-        except (ConfigurationError, FileWriteError):  # an import needs no copy and no file
+            file = self._file
+        except ConfigurationError:  # an import needs no copy
             return None
-
-    def _import_to_avoid_left_state(self) -> Way | None:
-        """Import the model if a copy would include state from an earlier call of the model.
-
-        Return None if there is no such state, or if the code under the `__main__` guard may have
-        modified other variables too. An import would miss those changes.
-        """
-        script = self.script
+        if any(change.statement in self.script.executed_by_import for change in file.lost):
+            return None
         try:
-            left_labels = self._file.left_state
+            return self._copy_model(file)
+        except (ConfigurationError, FileWriteError):  # an import needs no file
+            if file.left_state or file.lost:  # an import may not give the script's values either
+                raise
+            return None
+
+    def _has_left_state(self) -> bool:
+        """Return whether a copy would include state from an earlier call of the model."""
+        try:
+            return bool(self._file.left_state)
         except ConfigurationError:
-            return None
-        if not left_labels or not {*script.doubts} <= {
-            label.partition(".")[0] for label in left_labels
-        }:
-            return None
-        way = self._import_script() if script.needs_own_name else self._import_top_level()
-        if script.reads_surroundings:
-            way.warnings.append(READS_SURROUNDINGS.format(script.script.path.name))
-        return way
+            return False
 
     def _is_copy_exact(self) -> bool:
         """Return whether plain copies of the current values are equivalent to an import."""
@@ -212,23 +204,21 @@ class _ScriptWays:
             )
         except (ConfigurationError, FileWriteError):  # importing the script needs no file
             return self._import_script()
-        return self._add_import_warnings(way, Form.TOP_LEVEL)
+        return self._checked_import(way, Form.TOP_LEVEL)
 
     def _import_script(self) -> Way:
-        return self._add_import_warnings(
+        return self._checked_import(
             Way(model_overrides(self.model, self.script.program)), Form.SCRIPT
         )
 
-    def _add_import_warnings(self, way: Way, form: Form) -> Way:
-        if self.script.doubts:
-            file = self.script.script.path.name
-            way.warnings.append(MAY_BE_CHANGED.format(file=file, names=listed(self.script.doubts)))
+    def _checked_import(self, way: Way, form: Form) -> Way:
+        script = self.script
+        if script.doubts:
+            file = script.script.path.name
+            raise refusal_of_guarded_code(script.program, file, script.doubts)
         # A call of the model above the guard is repeated by each import.
-        state = left_state(self.script.cells, self.model, [self.script.top_level]).state
-        if state:
-            way.warnings.append(
-                LEFT_STATE.format(listed(sorted({change.label for change in state})))
-            )
+        if state := left_state(script.cells, self.model, [script.top_level]).state:
+            raise refusal_of_left_state(sorted({change.label for change in state}))
         return self._making_way(way, form)
 
     @cached_property
@@ -245,10 +235,7 @@ class _ScriptWays:
 
 
 def _warnings_of(file: ModelFile) -> list[str]:
-    warnings = [NEW_GENERATORS.format(listed(file.generators))] if file.generators else []
-    if file.left_state:
-        warnings.append(LEFT_STATE.format(listed(file.left_state)))
-    return warnings + [str(change) for change in file.lost]
+    return [NEW_GENERATORS.format(listed(file.generators))] if file.generators else []
 
 
 def _title_of(model: Any) -> str:

@@ -167,7 +167,7 @@ class model:
 
 
 def script_of(seed):
-    """Return the text of a seed's script, whether quorumlab may refuse it, and whether it may warn of state."""
+    """Return the text of a seed's script, whether quorumlab may refuse it, and whether it may refuse it for state."""
     rng = random.Random(f"guarded {seed}")
     chosen = rng.sample(VARIABLES, rng.randint(1, 4)) + [UNSTORABLE] * (rng.random() < 0.12)
     # A generator of its own, so that the other draws of a seed stay as they were.
@@ -227,13 +227,9 @@ def numbers_by_hand(text, project):
     return json.loads(done.stdout)
 
 
-def _named_as_state(said):
-    return set(re.findall(r"v\d+", " ".join(re.findall(LEFT_STATE, " ".join(said.split())))))
-
-
 def differences(seed, project):
     """Return how the runs of a seed's script differ from its own loop."""
-    text, may_be_refused, may_warn = script_of(seed)
+    text, may_be_refused, may_have_state = script_of(seed)
     files = {
         "study.py": text,
         "oracle_helper.py": HELPER,
@@ -246,7 +242,7 @@ def differences(seed, project):
         (project / name).write_text(content)
         os.utime(project / name, (1e9, 1e9))  # as if it was written before this process began
     by_hand = numbers_by_hand(text.replace(PILOT, "pass"), project)
-    found, warned, warnings = [], [], io.StringIO()
+    found = []
 
     def sweep(model):
         steps = STEPS if isinstance(model, type) else None
@@ -254,7 +250,6 @@ def differences(seed, project):
             *QUICK, model=model, parameters={"size": SIZES, "seed": SEEDS}, steps=steps
         )
         found.append(done.runs.to_dict("records"))
-        warned.append(_named_as_state(warnings.getvalue()))
 
     linecache.checkcache()
     with (
@@ -262,28 +257,23 @@ def differences(seed, project):
         patch.dict(os.environ),
         patch.multiple(sys, argv=["study.py", "7"], path=[str(project), *sys.path]),
         decimal.localcontext(),
-        redirect_stdout(warnings),
+        redirect_stdout(io.StringIO()),
     ):
         try:
             runpy.run_path(str(project / "study.py"), {"sweep": sweep}, "__main__")
         except quorumlab.UserError as error:
-            if not may_be_refused:
+            is_of_state = may_have_state and re.search(LEFT_STATE, str(error))
+            if not (may_be_refused or is_of_state):
                 return [Difference("script refused", f"{error}\n{text}")]
+            by_hand = by_hand[: len(found)]
         finally:
             sys.modules.pop("oracle_helper", None)
-    said = " ".join(warnings.getvalue().split())
-    if may_be_refused and "The runs import" in said:
-        return []  # it has said that the runs may miss a change
-    if _named_as_state(said) and not may_warn:
-        return [Difference("needless warning", f"{said}\n{text}")]
-    # From the sweep that warns of a variable onwards, it is as the pilot call has left it.
-    after_pilot = numbers_by_hand(text, project) if PILOT in text else by_hand
     return [
         Difference(
             "other values than the script's", f"{name} is {run.get(name)}, by hand {number}\n{text}"
         )
-        for *sweeps, named in zip(by_hand, after_pilot, found, warned, strict=not may_be_refused)
-        for numbers, piloted, run in zip(*sweeps, strict=True)
+        for sweeps in zip(by_hand, found, strict=True)
+        for numbers, run in zip(*sweeps, strict=True)
         for name, number in numbers.items()
-        if run.get(name) != (piloted[name] if name in named else number)
+        if run.get(name) != number
     ]

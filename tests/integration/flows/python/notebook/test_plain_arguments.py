@@ -89,11 +89,12 @@ def test_the_recorded_command_makes_the_same_runs(models):
     assert "(4 reused)" in said.out
 
 
-def test_a_tuple_is_one_value_and_a_label_is_rounded(models, capsys):
+def test_a_tuple_is_one_value_and_a_label_is_rounded(models):
     grid = {"a": (1, 2), "b": [0.1 + 0.2, 1.0]}
-    done = run(*ONLY_RUNS, model=models.echo, parameters=grid, replicates=1)
-    assert list(done.runs["label"]) == ["b-0.3", "b-1.0"]
-    assert "To sweep it, pass a list" in capsys.readouterr().out
+    with pytest.raises(UserError, match=r"To sweep it, pass a list.* write \[\(1, 2\)\]"):
+        run(*ONLY_RUNS, model=models.echo, parameters=grid, replicates=1)
+    done = run(*ONLY_RUNS, model=models.echo, parameters=grid | {"a": [(1, 2)]}, replicates=1)
+    assert [label.rpartition("b-")[2] for label in done.runs["label"]] == ["0.3", "1.0"]
 
 
 def test_search_takes_the_same_arguments(models):

@@ -193,9 +193,9 @@ def test_script_that_changes_a_value_is_never_imported(script, change):
         script(LOCKED, f"{change}\nsweep(f)")
 
 
-def test_import_warns_of_what_may_have_been_changed(script, capsys):
-    script(LOCKED, "print(N, len(L)); L.sort(); sweep(f)")
-    assert "what is done to L under" in " ".join(capsys.readouterr().out.split())
+def test_import_that_may_miss_a_change_is_refused(script):
+    with pytest.raises(UserError, match=r'what is done to L under.*pass model=".*study.py:f"'):
+        script(LOCKED, "print(N, len(L)); L.sort(); sweep(f)")
 
 
 @pytest.mark.parametrize(
@@ -206,9 +206,10 @@ def test_import_warns_of_what_may_have_been_changed(script, capsys):
         ("import numpy as np\ndef f(): return 1", "if f(): np.seterr(all='raise')"),
     ],
 )
-def test_change_that_is_not_carried_is_named(script, top, line, capsys):
-    script(f"{top}\ndef main():\n {line}\n sweep(f)", "main()")
-    assert f"`{line.removeprefix('if f(): ')}` does not reach the runs" in said(capsys)
+def test_change_that_is_not_carried_is_refused(script, top, line):
+    with pytest.raises(UserError) as refusal:
+        script(f"{top}\ndef main():\n {line}\n sweep(f)", "main()")
+    assert f"`{line.removeprefix('if f(): ')}` would not reach the runs" in str(refusal.value)
 
 
 def test_other_lines_are_not_repeated_and_do_not_count(script, capsys):

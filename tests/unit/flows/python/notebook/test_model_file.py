@@ -213,14 +213,26 @@ def test_an_edited_file_is_not_overwritten(notebook):
         ("rates.passed['a'] = 2", False),
     ],
 )
-def test_a_change_that_runs_do_not_get_is_named(notebook, monkeypatch, request, line, is_lost):
+def test_a_change_that_runs_do_not_get_is_refused_until_it_is_undone(
+    notebook, monkeypatch, request, line, is_lost
+):
     code = "import types\nTABLE, passed = dict(a=1), {}\nusual = types.SimpleNamespace(a=1)"
     code += "\ndef put(a): TABLE['a'] = a\ndef get(): own = {}; own['a'] = TABLE['a']"
     Path("rates.py").write_text(code)
     monkeypatch.syspath_prepend(Path.cwd())
     request.addfinalizer(lambda: sys.modules.pop("rates"))
     model = notebook("import rates", "def f(p): return rates.TABLE['a'] * rates.usual.a", line)
-    given = Arguments([], model, {"p": sys.modules["rates"].passed}, {"name": None}, None, None)
-    with given:
-        given.resolved()
-    assert [text.split("`")[1] for text in given.warnings] == [line] * is_lost
+
+    def warnings():
+        passed = {"p": sys.modules["rates"].passed}
+        with Arguments([], model, passed, {"name": None}, None, None) as given:
+            given.resolved()
+        return given.warnings
+
+    if is_lost:
+        with pytest.raises(UserError, match="would not reach the runs") as refusal:
+            warnings()
+        _, named, _, undoing, _ = str(refusal.value).split("`")
+        assert named == line
+        notebook(undoing)
+    assert warnings() == []

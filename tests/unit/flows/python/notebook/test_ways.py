@@ -19,6 +19,7 @@ import pytest
 
 from quorumlab.flows.python.notebook.earlier_runs import ABOUT_TOP_LEVEL
 from quorumlab.flows.python.plain_arguments import Arguments
+from quorumlab.sim_core.errors import UserError
 from tests.support.commands.projects import write
 from tests.unit.flows.python.notebook.test_model_file import notebook  # noqa: F401 - a fixture
 
@@ -132,13 +133,6 @@ class Swept(NamedTuple):
     is_imported: bool
     warnings: list[str]
 
-    @property
-    def left_state(self):
-        found = (
-            re.search(r"called before.* changes (.*?)\. Every", each) for each in self.warnings
-        )
-        return [each[1] for each in found if each]
-
 
 def sweep(model):
     with Arguments([], model, None, {"name": None}, None, None) as given:
@@ -217,7 +211,8 @@ def test_change_of_a_part_under_the_guard_reaches_the_module(guarded):
 
 def test_change_through_an_alias_that_cannot_be_carried_is_named(notebook):  # noqa: F811
     model = notebook(with_alias("array"), "for w in config.WARDS[:]: w['beds'] = 5")
-    assert "`w['beds'] = 5` does not reach the runs" in sweep(model).warnings[0]
+    with pytest.raises(UserError, match=r"`w\['beds'\] = 5` would not reach the runs"):
+        sweep(model)
 
 
 def test_generator_of_a_module_is_shared_with_it(notebook):  # noqa: F811
@@ -246,15 +241,28 @@ def test_pilot_call_leaves_nothing_in_an_imported_script(name):
 
 
 @pytest.mark.parametrize("name", STATES)
-def test_state_in_a_carried_script_is_named(name):
-    swept, _ = script(STATES[name], f"f(); {CARRY}")
-    assert (swept.result, swept.left_state) == (2, [name])
+def test_state_in_a_carried_script_is_refused(name):
+    with pytest.raises(UserError, match=f"called before.* changes {name}. Every"):
+        script(STATES[name], f"f(); {CARRY}")
+
+
+@pytest.mark.parametrize("name", [n for n in STATES if n not in ("seen", "LOG")])
+def test_running_the_cell_again_is_a_way_on_after_a_pilot_call(notebook, name):  # noqa: F811
+    with pytest.raises(UserError, match="running again the lines"):
+        sweep(notebook(STATES[name], "f()"))
+    assert sweep(notebook(STATES[name])) == (1, False, [])
+
+
+def test_alias_that_is_made_again_still_has_the_state(notebook):  # noqa: F811
+    with pytest.raises(UserError, match="changes seen"):
+        sweep(notebook(STATES["seen"], "f()", STATES["seen"]))
+    assert sweep(notebook("seen.clear()")) == (1, False, [])
 
 
 @pytest.mark.parametrize("name", WITHOUT_STATE)
-def test_harmless_pilot_call_gets_no_warning(name):
+def test_harmless_pilot_call_is_not_refused(name):
     swept, _ = script(WITHOUT_STATE[name], f"f(); {CARRY}")
-    assert (swept.result, swept.is_imported, swept.left_state) == (1, False, [])
+    assert swept[:2] == (1, False)
 
 
 @pytest.mark.parametrize(
@@ -271,9 +279,13 @@ def test_harmless_pilot_call_gets_no_warning(name):
         (["f(); waits.clear()", "f()"], True),
     ],
 )
-def test_state_in_cells_is_named_if_a_call_has_left_it(notebook, cells, is_left):  # noqa: F811
-    swept = sweep(notebook(STATES["waits"], *cells))
-    assert (swept.result, swept.left_state) == ((2, ["waits"]) if is_left else (1, []))
+def test_state_in_cells_is_refused_if_a_call_has_left_it(notebook, cells, is_left):  # noqa: F811
+    model = notebook(STATES["waits"], *cells)
+    if is_left:
+        with pytest.raises(UserError, match="changes waits"):
+            sweep(model)
+        notebook("waits = []")
+    assert sweep(model) == (1, False, [])
 
 
 @pytest.mark.parametrize(
@@ -330,34 +342,44 @@ def test_method_that_no_run_calls_is_no_pilot_call(guarded, n):
     assert swept.result.n() == n
 
 
-def test_setter_that_was_imported_by_name_is_named():
-    swept, _ = script(
-        "import config\nfrom config import use\ndef f(): return config.CURRENT", "use(3)"
-    )
-    assert "`use(3)` does not reach the runs" in swept.warnings[0]
+def test_setter_that_was_imported_by_name_is_refused_unless_it_follows_the_sweep():
+    top = "import config\nfrom config import use\ndef f(): return config.CURRENT"
+    with pytest.raises(UserError, match=r"`use\(3\)` would not reach the runs"):
+        script(top, "use(3)")
+    del sys.modules["config"]
+    swept, by_hand = script(top, CARRY, after="use(3)")
+    assert swept == (by_hand, False, [])
 
 
 @pytest.mark.parametrize(
-    ("top", "guarded", "warning"),
-    [
-        ("import numpy as np\nN = 1", "print(np.round(waits, 2))", "what is done to waits"),
-        ("import os\nN = os.environ.get('BEDS')", "pass", "reads the environment"),
-    ],
+    ("guarded", "after"),
+    [("if f(): np.set_printoptions(precision=8)", "pass"), ("pass", "np.seterr(**np.geterr())")],
 )
-def test_script_with_a_doubt_is_imported_if_a_copy_would_hold_a_pilot_call(top, guarded, warning):
+def test_setting_that_cannot_change_a_run_is_not_refused(guarded, after):
+    swept, _ = script("import numpy as np\ndef f(): return 1", f"{CARRY}\n{guarded}", after)
+    assert swept == (1, False, [])
+
+
+def test_script_that_reads_the_environment_is_imported_if_a_copy_would_hold_a_pilot_call():
     model = "waits = []\ndef f():\n waits.append(N or 1)\n return len(waits)"
-    swept, _ = script(f"{top}\n{model}", f"f()\n{guarded}")
-    assert swept[:2] == (1, True)
-    assert warning in swept.warnings[0]
+    assert script(f"import os\nN = os.environ.get('BEDS')\n{model}", "f()")[0] == (1, True, [])
+
+
+def test_script_that_may_change_the_state_of_a_pilot_call_must_reset_it():
+    top = f"import numpy as np\n{STATES['waits']}"
+    with pytest.raises(UserError, match="changes waits"):
+        script(top, "f(); print(np.round(waits, 2))")
+    assert script(top, "f(); print(np.round(waits, 2)); waits = []")[0].result == 1
 
 
 def test_call_after_the_sweep_is_no_pilot_call():
     assert script(STATES["waits"], CARRY)[0] == (1, False, [])
 
 
-def test_pilot_call_above_the_guard_is_named():
-    swept, _ = script(STATES["waits"] + "\nf()")
-    assert (swept.result, swept.left_state) == (2, ["waits"])
+def test_pilot_call_above_the_guard_is_refused():
+    with pytest.raises(UserError, match="changes waits"):
+        script(STATES["waits"] + "\nf()")
+    assert script(STATES["waits"] + "\nf()", "waits = []")[0].result == 1
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,56 @@
+"""Refuse a model whose runs may start from other values than the caller means.
+
+The analyses behind these refusals read source code, and can be wrong. So each refusal also says how to go
+on if nothing is amiss, and none needs a restart of the kernel.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from quorumlab.flows.python.notebook.lost_changes import LostChange
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.messages import listed
+
+GUARD = '`if __name__ == "__main__":`'
+
+
+def refusal_of_left_state(names: Sequence[str]) -> ConfigurationError:
+    """Return the error for variables that an earlier call of the model has changed."""
+    return ConfigurationError(
+        f"the model was called before this experiment, and changes {listed(names)}. Every run would "
+        "start with what that call has left there",
+        subjects=tuple(names),
+        advice="Give each its first value again before the experiment, by running again the lines "
+        "that create it or with .clear(). Or reset it at the start of the model",
+    )
+
+
+def refusal_of_guarded_code(program: str, file: str, names: Sequence[str]) -> ConfigurationError:
+    """Return the error for a script that cannot be copied, and whose guard may change variables."""
+    return ConfigurationError(
+        f"the runs import {file}, so they would miss what is done to {listed(names)} under {GUARD}",
+        subjects=tuple(names),
+        advice=f'If the model needs that, move it above that line. Otherwise pass model="{program}"',
+    )
+
+
+def refusal_of_lost_changes(
+    changes: Sequence[LostChange], *, is_script: bool
+) -> ConfigurationError:
+    """Return the error for statements that have changed a module in this process only."""
+    lines = " and ".join(dict.fromkeys(f"`{change.line}`" for change in changes))
+    modules = list(dict.fromkeys(change.module for change in changes if change.module))
+    problem = f"{lines} would not reach the runs"
+    if modules:
+        problem += f", which import {listed(modules)} again"
+    advice = "If the model needs that, do it inside the model"
+    if is_script:
+        advice += ". Then remove it here, or move it after the experiment"
+    else:
+        reloads = "".join(f"; importlib.reload({module})" for module in modules)
+        advice += (
+            f". In either case, undo it here with `import importlib, {', '.join(modules)}{reloads}`, "
+            "and run your imports again"
+        )
+    return ConfigurationError(problem, subjects=tuple(modules), advice=advice)
