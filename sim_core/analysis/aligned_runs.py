@@ -279,7 +279,7 @@ def _has_stopped(run: RunRecord) -> bool:
 def _without_steps(runs: Sequence[RunRecord], names: Iterable[str]) -> Batch:
     """Return a batch of runs that stopped before collecting anything, and only have results."""
     series = {name: np.full((len(runs), 1), np.nan) for name in names}
-    lengths, ends = np.array([(run.details[LENGTH], run.steps) for run in runs], dtype=float).T
+    lengths, ends = np.array([(run.details[LENGTH], run.last_held) for run in runs], dtype=float).T
     return Batch(runs, series, lengths, ends)
 
 

@@ -155,7 +155,7 @@ def _split(
 def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
     """Return the range of steps that a final value may fill. Gaps within a run are not filled."""
     if record.horizon > 1:
-        return record.details.get(LENGTH, length), record.steps
+        return record.details.get(LENGTH, length), record.last_held
     return 0, math.inf
 
 

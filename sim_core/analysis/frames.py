@@ -182,12 +182,12 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     import pandas as pd
 
     runs = pd.DataFrame(
-        [(run.number, run.run_id, run.label, run.replicate, run.steps) for run in records],
+        [(run.number, run.run_id, run.label, run.replicate, run.last_held) for run in records],
         columns=["run", "run_id", "label", "replicate", "horizon"],
     )
     groups: dict[tuple[str, int], dict[int, RunRecord]] = {}
     for run in records:  # of several experiments, which may share runs
-        groups.setdefault((run.config["model"], run.steps), {})[run.number] = run
+        groups.setdefault((run.config["model"], run.last_held), {})[run.number] = run
     steps = [
         _steps(ledger, model, group).assign(horizon=horizon)
         for (model, horizon), group in groups.items()

@@ -23,6 +23,7 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.metrics.meanings import Meanings, merged
+from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.slices import PART, Where, selected, settings_of_point
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 
@@ -111,6 +112,11 @@ class RunRecord:
     is_deterministic: bool = field(default=False, repr=False)
     """Whether the run's experiment declares that the model uses no randomness."""
     origin: PointOrigin = field(default=NO_ORIGIN, repr=False)
+
+    @property
+    def last_held(self) -> int:
+        """The step up to which the run's final state holds. For an open run, that is any step."""
+        return OPEN if self.horizon == OPEN else self.steps
 
     @property
     def pairing(self) -> tuple[int, int]:

@@ -19,8 +19,9 @@ from quorumlab.flows.config.overrides import as_name, choose_model, quote_option
 from quorumlab.flows.config.registered import CLASSES, registration
 from quorumlab.flows.config.swept_policies import offered_settings
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.model_interface.lengths import STEPS
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -31,8 +32,10 @@ from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.binding import FirstLook
 from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
+from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.trials.ends import expect_clear_course
 from quorumlab.tasks.history.growth import command_of
 
 STUDY = "example"
@@ -210,6 +213,8 @@ def _user_model_files(
     )
     study = _study_name(folder, name)
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
+    if not (needed or sweep) and _needs_steps(registered.config):
+        advice.append(f"set simulation.steps in conf/model/{name}.yaml")
     if sweep and all(PLAIN_KEY.fullmatch(key) for key in sweep):
         study_file = _render(
             "sweep.yaml",
@@ -230,6 +235,15 @@ def _user_model_files(
         f"quorumlab run +study={study}",
         f"# to detect regressions, say in conf/model/{name}.yaml whether higher or lower is better",
     ]
+
+
+def _needs_steps(model: ExternalSettings) -> bool:
+    """Return whether runs would be refused, because the model shows no end of its own."""
+    try:
+        expect_clear_course(model, loaded_model_of(model))
+    except ConfigurationError as refusal:
+        return STEPS in refusal.subjects
+    return False
 
 
 def _last_sweep(folder: Path, model: ExternalSettings) -> tuple[str, dict[str, str]]:

@@ -21,7 +21,7 @@ from contextlib import closing
 from typing import NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
-from quorumlab.sim_core.model_interface.lengths import OPEN
+from quorumlab.sim_core.model_interface.lengths import OPEN, STEPS
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.user_models.binding import LIKE_A_SEED
@@ -39,7 +39,6 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import telling
 from quorumlab.sim_core.user_models.trials.own_way import doubt_about_own_way
 
-KEY = "simulation.steps"
 PROGRAM_STEPS = 1_000
 MAX_OFFERED = 12
 
@@ -173,9 +172,9 @@ def _needs_steps(
     settings: ExternalSettings, loaded: LoadedModel, reason: str, other: str = ""
 ) -> ConfigurationError:
     lines = [
-        f"{name_of(settings.program)} {reason}, so its runs need a length. Set {KEY}=N",
+        f"{name_of(settings.program)} {reason}, so its runs need a length. Set {STEPS}=N",
     ]
-    offers = [f"'{KEY}=${{parameters.{name}}}'" for name in _whole_numbers(settings.parameters)]
+    offers = [f"'{STEPS}=${{parameters.{name}}}'" for name in _whole_numbers(settings.parameters)]
     if offers:
         lines.append(f"If a parameter is that length, name it: {' or '.join(offers[:MAX_OFFERED])}")
     lines += filter(None, [other])
@@ -183,7 +182,7 @@ def _needs_steps(
         lines.append(f"Besides, {_about_setup(settings, setup)}")
     elif binding_of(settings).own_way:
         lines.append(_about_own_way(settings))
-    return ConfigurationError(".\n  ".join(lines), subjects=(KEY,))
+    return ConfigurationError(".\n  ".join(lines), subjects=(STEPS,))
 
 
 def _whole_numbers(parameters: Values, prefix: str = "") -> Iterator[str]:
@@ -217,7 +216,7 @@ def _about_own_way(settings: ExternalSettings) -> str:
     method = binding_of(settings).own_way
     model = _as_typed(settings)
     return (
-        f"To call its own {method}(), use --model {model}.{method} without {KEY}. To call only "
+        f"To call its own {method}(), use --model {model}.{method} without {STEPS}. To call only "
         f"step(), use --model {model}.step"
     )
 

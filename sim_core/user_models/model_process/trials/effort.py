@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 MAX_STEPS = 2_000
 MAX_CALLS = 8_000_000
-"""Calls of Python functions, which take a few seconds. Mesa's forest fire needs about half of them."""
+"""Calls of Python functions, which take a few seconds. Mesa's forest fire needs about a quarter of them."""
 
 
 @contextmanager

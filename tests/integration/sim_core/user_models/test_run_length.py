@@ -266,6 +266,19 @@ def test_intervention_in_an_open_run_shares_its_warm_up():
     assert (found.values("sum"), found.warnings) == ([200, 250], [])
 
 
+def test_time_course_keeps_the_final_state_of_runs_that_have_ended():
+    ran("-m", "--model", "m.py:Clock", "parameters.end=2,4", ONE, name="course")
+    line = quorumlab.load("course").figure(x="step", y="t").axes[0].lines[0]
+    assert list(line.get_ydata()) == [1, 2, 2.5, 3]
+
+
+@pytest.mark.parametrize(("model", "is_asked"), [("Shop", True), ("Job", False)])
+def test_init_asks_for_steps_only_if_the_model_has_no_end(model, is_asked, tmp_path):
+    (tmp_path / "own.py").write_text(PLAIN)
+    done = call("init", str(tmp_path), "--model", f"own.py:{model}", columns=400)
+    assert (done.code, "set simulation.steps" in done.out) == (0, is_asked), done
+
+
 def test_verify_finds_a_changed_length():
     run = ran("--model", "m.py:Clock", "parameters.end=77", ONE, name="changed").keys[0]
     with closing(sqlite3.connect(next(Path("workspace").glob("ledger*.db")))) as ledger, ledger:
