@@ -273,7 +273,7 @@ def resume(
 ) -> None:
     """Continue or extend an experiment, with the stored version of your files.
 
-    quorumlab resume steady experiment.replicates=20
+    quorumlab resume steady experiment.replicates=50
     """
     _import_shared_libraries()
     from quorumlab.flows.cli.commands.run import resume_experiment

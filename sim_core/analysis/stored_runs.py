@@ -337,7 +337,8 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
     yield from seeded.shared_seed_doubts(_seeds_of_points(experiment, rows))
     shared = shared_seed_doubt(config)
     details = (model.details_for(_settings_of(experiment, row.point), row.details) for row in rows)
-    if shared and not any(run_details.get("uses_no_randomness") for run_details in details):
+    is_exact = all(row.details.get("draws_nothing") for row in rows)
+    if shared and not (is_exact or any(each.get("uses_no_randomness") for each in details)):
         yield shared
     yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
 

@@ -76,6 +76,8 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     if report.means:
         means = said_once(_of_one_point(report))
         legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
+        if report.is_exact:
+            legend = "There is only one point, and the model uses no random numbers."
         notes = *(tuple(on_ranges(report)) or (legend,)), *on_last_values(report)
         return Answer(f"{report.baseline}{step}", (*means, *further), notes)
     if report.is_sweep and report.sweep is not None:
@@ -162,7 +164,10 @@ def _of_one_point(report: Report) -> Iterator[Statement]:
         column = report.outcomes[metric]
         unit = "measurement" if metric in report.batched else "run"
         when = "" if report.is_at_last_step else column.when
-        claim = _mean(as_subject(column.words) + when, interval, unit)
+        subject = as_subject(column.words) + when
+        claim = _mean(subject, interval, unit)
+        if column.is_exact and interval.n == 1 and interval.mean is not None:
+            claim = Claim(f"{subject} is {interval.mean:,.6g}")
         yield stated(claim, column.reading_cautions(report.baseline))
 
 

@@ -349,8 +349,7 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
         map(is_constant, column.finite.values())
     ):
         return best, Claim(
-            ", but nothing could be tested: all replicates of each point are identical. "
-            "Check that the seed has an effect"
+            ", but nothing could be tested: all replicates of each point are identical"
         )
     return best, Claim(", but no point can be ruled out as the best")
 

@@ -52,7 +52,9 @@ def test_temporary_server_refuses_others_and_ends_with_a_killed_command(
     profiles.parent.mkdir()
     profiles.write_text('active = "a"\n[profiles.a]\nPREFECT_API_URL = "http://127.0.0.1:9/api"\n')
     small = ("simulation={nodes: 6, steps: 4}", "executor=inline", "tracking=off")
-    process = program.start("run", *small, "output={tables: false, plots: false}")
+    process = program.start(
+        "run", *small, "experiment.replicates=5", "output={tables: false, plots: false}"
+    )
     command = psutil.Process(process.pid)
     program.wait_for(process, lambda: is_stopped(process))
     servers = command.children(recursive=True)

@@ -42,7 +42,7 @@ mkdir /run/state
 munged --force --key-file ../munge.key --socket /run/munge.socket --pid-file /run/munge.pid \
     --log-file /run/munge.log --seed-file /run/munge.seed
 """
-QUICK = "orchestrator=none tracking=off output.plots=false validation=off"
+QUICK = "orchestrator=none tracking=off output.plots=false validation=off experiment.replicates=5"
 
 
 class Slurm(Hosts):

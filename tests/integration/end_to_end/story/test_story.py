@@ -69,7 +69,7 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     # The login to Prefect counts for the dashboard too.
     dashboard = Dashboard(page, services.entries["dashboard"]["address"])
     page.goto(f"{dashboard.address}/?experiment=Two-quotas")
-    expect(page.get_by_text("10 of 10 runs finished")).to_be_visible()
+    expect(page.get_by_text("60 of 60 runs finished")).to_be_visible()
     assert dashboard.foreign == []
     deployments = {
         d["name"]: d["id"] for d in services.ask("POST", "deployments/filter", {}).json()
@@ -139,7 +139,7 @@ def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, servi
     small, large = strict_point("small"), strict_point("large", "parameters.boats=30")
     client.set_tag(small.run_id, "decision", "adopted")
     client.log_text(small.run_id, "Agreed.", "minutes.txt")
-    small = strict_point("small", "experiment.replicates=12")
+    small = strict_point("small", "experiment.replicates=32")
     assert Path(client.download_artifacts(small.run_id, "minutes.txt")).read_text() == "Agreed."
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=project.folder, text=True)
     assert client.get_run(small.run_id).data.tags["mlflow.source.git.commit"] == commit.strip()

@@ -38,6 +38,7 @@ SWEEP = (
     "town.py:Town",
     "parameters.spending=0.1,0.3,0.9",
     "parameters.traders=40,80",
+    "experiment.replicates=5",
 )
 
 

@@ -75,7 +75,14 @@ def test_only_a_node_on_this_machine_has_the_commands_environment(project, monke
         runs = near.results(near.sweep(2, 0, ON_CLUSTER))
         assert {(run["OF_COMMAND"], run["OF_SERVICE"]) for run in runs} == {(22, 0)}
         own = project("own", cluster, OF_COMMAND="abc", PYTHONPATH=str(tmp_path / "of_command"))
-        process = own.start("run", "model=probe", "experiment.name=own", ON_CLUSTER, *QUICK)
+        process = own.start(
+            "run",
+            "model=probe",
+            "experiment.name=own",
+            "experiment.replicates=5",
+            ON_CLUSTER,
+            *QUICK,
+        )
         assert {run["position"] for run in own.results(process)} == {1_003.5}
         cluster.kill(node)
         far = project("far", cluster, OF_COMMAND=SECRET)
