@@ -103,11 +103,6 @@ class Divides:
     def metrics(self):
         return {"total": self.total}
 
-class Year(Divides):
-    def run(self, days=365):
-        for _ in range(days):
-            self.step()
-
 class Agrees(Divides):
     def run(self):
         for _ in range(100):

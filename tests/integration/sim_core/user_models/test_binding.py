@@ -94,12 +94,12 @@ def test_init_writes_the_guesses_as_keys_that_give_the_same_numbers():
     assert call("init", "--model", "flu.py:Flu").code == 0
     file = Path("conf/model/flu.yaml")
     keys = yaml.safe_load(file.read_text())
-    assert (keys["seed_parameter"], keys["stop_when"]) == ("seed", "not running")
+    assert keys["seed_parameter"] == "seed"
     declared = ran("model=flu")
     assert declared.values("cases") == [cases(seed) for seed in SEEDS]
     assert "guessed" not in declared.said
-    file.write_text(file.read_text().replace("stop_when: not running", "stop_when: never"))
-    assert min(ran("model=flu").values("cases")) > 100
+    file.write_text(file.read_text() + "stop_when: never\n")
+    assert min(ran("model=flu", "simulation.steps=100").values("cases")) > 100
 
 
 def test_runs_from_before_init_are_reused_after_it():

@@ -53,11 +53,6 @@ def lazy():
     import numpy
     return numpy.random.random()
 
-class Unprepared:
-    def setup(self): self.n = 100
-    def run(self): self.warm_up()
-    def step(self): self.done = True
-    def metrics(self): return 0
 def unclosed():
     global OUT
     OUT = open("out.csv", "w")
@@ -222,16 +217,6 @@ def test_runs_share_neither_a_generator_nor_a_file_of_the_import(tmp_path):
     project = Project(tmp_path, files)
     assert len({run.metrics["result"] for run in project.runs("draws.py:run")}) == 2
     assert [run.metrics["result"] for run in project.runs("reads.py:run")] == [3, 3]
-
-
-def test_what_stepping_leaves_out_is_named(project):
-    found = warnings_of(project.run("m.py:Unprepared", is_checked=True))
-    for text in (
-        "setup() is not called",
-        "run() is not used, and a trial call failed: AttributeError",
-        "after `done` was true",
-    ):
-        assert text in found
 
 
 def test_wrapper_in_the_error_runs(tmp_path):

@@ -38,13 +38,12 @@ def test_mesa_keeps_no_finished_models_in_a_shared_process():
 
 
 def test_running_that_counts_machines_ends_no_run():
-    found = ran("--model", "m.py:Plant")
+    plant = "--model", "m.py:Plant", "simulation.steps=100"
+    asked = attempt(*plant)
+    assert (asked.code, "stop_when=never" in asked.err) == (2, True)
+    found = ran(*plant, "stop_when=never")
     assert found.values("made") == [sum(x < 0.7 for x in draws(seed, 200)) for seed in SEEDS]
-    assert "running" not in found.binding["model"]
-    (warning,) = found.warnings
-    assert "stop_when=never" in warning
-    declared = ran("--model", "m.py:Plant", "stop_when=never", UNCHECKED)
-    assert (declared.values("made"), declared.warnings) == (found.values("made"), [])
+    assert found.warnings == []
 
 
 @pytest.mark.parametrize(
@@ -72,23 +71,6 @@ def test_stop_when_decides_what_ends_a_run(stop_when, steps, shown):
     assert found.values("level") == pytest.approx([steps + draws(seed, 1)[0] for seed in SEEDS])
     assert found.binding["model"] == f"m.py:Tank, 8 x step(){shown}"
     assert found.warnings == []
-
-
-@pytest.mark.nightly
-@pytest.mark.parametrize(("name", "days", "divisor"), [("Divides", 100, 100), ("Year", 365, 1)])
-def test_own_run_with_other_numbers_is_named_with_both_and_can_be_chosen(name, days, divisor):
-    stepped = [sum(draws(seed, 100)) for seed in SEEDS]
-    own = [sum(draws(seed, days)) / divisor for seed in SEEDS]
-    (warning,) = ran("--model", f"m.py:{name}").warnings
-    assert any(
-        f"{a:.4g}" in warning and f"{b:.4g}" in warning for a, b in zip(own, stepped, strict=True)
-    )
-    assert ran("--model", f"m.py:{name}").warnings == [warning], "also if all runs are reused"
-    for method, expected in (("run", own), ("step", stepped)):
-        assert f" {name}.{method} " in warning
-        found = ran("--model", f"m.py:{name}.{method}")
-        assert found.values("total") == pytest.approx(expected)
-        assert found.warnings == []
 
 
 def test_seed_that_is_a_share_keeps_its_value_and_can_be_swept():

@@ -15,7 +15,7 @@ from tests.support.own_models.without_ledger import Project
 PLAIN = """
 class Year:
     def __init__(self, days=365):
-        self.day, self.days, self.running, self.full = 0, days, True, False
+        self.day, self.days, self.running = 0, days, True
     def step(self):
         import rules
         self.day += 1
@@ -46,9 +46,6 @@ class Plant(mesa.Model):
         self.output += self.steps >= self.opens
         self.datacollector.collect(self)
         self.year += 1
-
-class Unending(Plant):
-    pass
 
 class Late(Plant):
     pass
@@ -93,33 +90,9 @@ def methods(name):
     return Path("workspace/experiments", name, "paper/methods.md").read_text()
 
 
-def test_only_the_default_length_gets_a_warning_also_if_runs_are_shared():
-    year = "-m", "--model", "m.py:Year", "parameters.days=100,365", TABLES, ONE, UNCHECKED
-    chosen, cut = ran(*year, "simulation.steps=100"), ran(*year, name="year")
-    assert (chosen.keys, chosen.warnings) == (cut.keys, [])
-    (warning,) = cut.warnings
-    assert "1 of 2 runs were cut off at step 100" in warning
-    for command in ("compare", "resume"):
-        assert warning in said(command, "year"), command
-    assert "cut off at step 100" in methods("year")
-    assert ran(*year, "simulation.steps=100", name="year").warnings == []
-    whole = ran(*year, "simulation.steps=1000", name="year")
-    assert (whole.values("day"), whole.warnings) == ([100, 365], [])
-
-
-@pytest.mark.parametrize(("stop_when", "n"), [("full", 1), ("not running", 1), ("never", 0)])
-def test_stop_when_says_whether_there_is_an_end(stop_when, n):
-    found = ran("--model", "m.py:Year", f"stop_when={stop_when}", ONE, UNCHECKED)
-    assert sum("cut off" in each for each in found.warnings) == n
-
-
-@pytest.mark.parametrize(
-    ("model", "n"), [("m.py:Year", 1), ("plant.py:Unending", 1), ("m.py:Tank", 0)]
-)
-def test_default_length_gets_a_warning_if_the_model_has_a_flag_to_end_it(model, n):
-    hours = ["parameters.hours=1"] if model.endswith("Tank") else []
-    found = ran("--model", model, *hours, ONE, UNCHECKED)
-    assert sum("cut off at step 100" in warning for warning in found.warnings) == n
+def test_flag_that_another_module_clears_ends_the_run():
+    found = ran("-m", "--model", "m.py:Year", "parameters.days=100,365", ONE, UNCHECKED)
+    assert (found.values("day"), found.warnings) == ([100, 365], [])
 
 
 def test_clock_after_collect_is_not_read_again():

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.support.commands.inline import own_environment
-from tests.support.commands.projects import run, write
+from tests.support.commands.projects import command, write
 
 MODEL = """
     class Model:
@@ -18,20 +18,35 @@ RUN = "def run(self):\n            {}: self.step()"
 @pytest.mark.parametrize(
     ("code", "steps", "expected"),
     [
-        (RUN.format("for _ in range(self.days)"), 9, "result (7 where the run has 9)"),
-        (RUN.format("for _ in range(self.days)"), 7, None),
-        (RUN.format("while self.day < 7"), 9, "result (7 where the run has 9)"),
+        (RUN.format("for _ in range(self.days)"), 9, None),
         (RUN.format("while self.running"), 9, None),
-        ("done = property(lambda self: self.day >= 7)", 9, "after `done` was true"),
-        ("def step(self): self.day += 1; return self.day < 7", 9, "had returned False"),
-        ("def step(self): self.day += 1; return self.day >= 7", 9, "had returned True"),
+        (RUN.format("for _ in range(self.days)"), None, "Model.run"),
+        (
+            RUN.format("self.day = 3\n            while self.day < 7"),
+            7,
+            "result (7 where the steps alone give 4)",
+        ),
+        ("done = property(lambda self: self.day >= 7)", 9, "`done` is true"),
+        ("done = property(lambda self: self.day >= 7)", 7, None),
+        ("def step(self): self.day += 1; return self.day < 7", 9, "has returned False"),
+        ("def step(self): self.day += 1; return self.day >= 7", 9, "has returned True"),
         ("def step(self): self.day += 1; return self.day < 7", 7, None),
-        ("def metrics(self): import random; return random.random()", 3, "draws random numbers"),
     ],
 )
-def test_own_end_is_named(tmp_path, monkeypatch, code, steps, expected):
+def test_own_end_is_asked_about(tmp_path, monkeypatch, code, steps, expected):
     monkeypatch.chdir(tmp_path)
     write({"m.py": MODEL.format(code)})
     with own_environment():
-        found = run("m.py:Model", f"simulation.steps={steps}", "check_seed=true").findings.warnings
-    assert [expected in text for text in found] == [True] * bool(expected)
+        done = command("m.py:Model", f"simulation.steps={steps or 'null'}")
+    assert (done.code != 0, str(expected) in done.out + done.err) == (
+        bool(expected),
+        bool(expected),
+    ), done
+
+
+def test_metrics_that_draw_are_named(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({"m.py": MODEL.format("def metrics(self): import random; return random.random()")})
+    with own_environment():
+        done = command("m.py:Model", "simulation.steps=3")
+    assert "draws random numbers" in done.out + done.err

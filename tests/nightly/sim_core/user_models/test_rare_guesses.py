@@ -40,18 +40,13 @@ def test_collect_again_decides_when_the_reporters_are_read(model, again, metric,
     assert len(found.warnings) == (model == "Shelves"), "that its own table has other values"
 
 
-def test_own_run_is_named_also_beside_runs_that_did_not_try_it():
-    (warning,) = ran("--model", "m.py:Divides", "experiment.seed=2", UNCHECKED).warnings
-    assert "was not tried" in warning
-    found = ran("--model", "m.py:Divides", "experiment.seed=2", "experiment.replicates=3")
-    assert "2 reused" in found.said
-    (warning,) = found.warnings
-    assert "Divides.run" in warning
-    assert "was not tried" not in warning
+def test_own_run_with_a_final_sum_is_refused_also_without_the_check():
+    done = attempt("--model", "m.py:Divides", "simulation.steps=100", UNCHECKED)
+    assert (done.code, "Divides.run" in done.err) == (2, True)
 
 
 def test_own_run_with_the_same_numbers_gets_no_warning():
-    assert ran("--model", "m.py:Agrees").warnings == []
+    assert ran("--model", "m.py:Agrees", "simulation.steps=100").warnings == []
 
 
 @pytest.mark.parametrize(
