@@ -176,7 +176,7 @@ IN_A_KNOWN_LIBRARY = {
         "size == 2 and mpl.rc('figure', dpi=50); z = mpl.rcParams['figure.dpi']",
     ),
     "the events of Mesa": (
-        "from mesa.time import Event",
+        "try: from mesa.time import Event\nexcept ImportError: from mesa.experimental.devs.eventlist import SimulationEvent as Event",
         "z = Event(1, os.getcwd).unique_id",
     ),
     "the level of a logger": (
@@ -329,9 +329,10 @@ def differences(seed, folder):
 def main(count, first_seed):
     n_failed = 0
     for seed in range(first_seed, first_seed + count):
-        wrong, _ = wrong_runs(Case.of(seed), Path(tempfile.mkdtemp(prefix="oracle-")).resolve())
+        case = Case.of(seed, HABITS)  # some of the others need POSIX
+        wrong, _ = wrong_runs(case, Path(tempfile.mkdtemp(prefix="oracle-")).resolve())
         n_failed += bool(wrong)
-        print(seed, Case.of(seed), wrong or "right", flush=True)
+        print(seed, case, wrong or "right", flush=True)
     print(f"{count} models, {n_failed} failed")
     return int(n_failed > 0)
 

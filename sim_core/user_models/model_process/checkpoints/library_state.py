@@ -41,8 +41,11 @@ from ..libraries import WELL_KNOWN, copy, is_library
 from ..protocol import Unusable
 from .obstacles import SAVE_YOURSELF, Obstacle, attributes_of
 
-READ_AS_KNOWN = WELL_KNOWN | {"torch", "shapely", "rtree", "geopandas", "pyproj"}
-"""These have compiled code, but keep no state of a run apart from what a snapshot holds."""
+READ_AS_KNOWN = WELL_KNOWN.union(
+    ("torch", "pydantic", "pydantic_core", "attr", "attrs"),
+    ("mesa_geo", "shapely", "rtree", "geopandas", "pyproj", "rasterio"),
+)
+"""These keep no state of a run apart from what a snapshot holds."""
 OF_THE_PROCESS = ("sys", "os", "tempfile", "mimetypes", "logging", "warnings", "multiprocessing")
 """The public variables of these modules differ between processes."""
 PLAIN = frozenset((int, float, complex, str, bytes, bool, type(None), range))

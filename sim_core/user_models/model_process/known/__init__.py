@@ -14,16 +14,17 @@ from __future__ import annotations
 from ..libraries import WELL_KNOWN, is_library, is_well_known
 
 LIBRARIES = frozenset(("numpy", "scipy", "pandas", "networkx", "matplotlib", "seaborn")).union(
-    ("mesa", "simpy", "agentpy", "quorumlab", "tqdm", "yaml"),
-    # The libraries above import these, partly at their first use.
-    ("dateutil", "pytz", "tzdata", "pyarrow", "numexpr", "bottleneck", "jinja2", "markupsafe"),
-    ("pylab", "mpl_toolkits", "PIL", "contourpy", "kiwisolver", "cycler", "fontTools", "pyparsing"),
-    ("packaging", "six", "typing_extensions", "threadpoolctl"),
+    ("mesa", "simpy", "agentpy", "quorumlab", "tqdm", "yaml")
 )
+DEPENDENCIES = frozenset(("dateutil", "pytz", "tzdata", "pyarrow", "numexpr", "bottleneck")).union(
+    ("pylab", "mpl_toolkits", "PIL", "contourpy", "kiwisolver", "cycler", "fontTools", "pyparsing"),
+    ("jinja2", "markupsafe", "packaging", "six", "typing_extensions", "threadpoolctl"),
+)
+"""`LIBRARIES` import these, partly at their first use."""
 
 
 def is_known(package: str) -> bool:
-    """Return whether a top-level module is one of `LIBRARIES`, or part of Python or of this package."""
-    if package in LIBRARIES:
+    """Return whether a top-level module is listed here, or is part of Python or of this package."""
+    if package in LIBRARIES or package in DEPENDENCIES:
         return is_library(package)
     return package not in WELL_KNOWN and is_well_known(package)

@@ -17,7 +17,7 @@ from typing import Any
 
 from ..calling.loading import is_own_module
 from ..libraries import copy, is_library
-from . import is_known
+from . import DEPENDENCIES, is_known
 from .namespaces import Namespaces
 from .settings import Settings
 
@@ -97,6 +97,10 @@ class KeptLibraries:
                 self._record(new)
 
     def _record(self, names: set[str]) -> None:
+        watched = self._watched
+        if self._watches_all:
+            packages = {name.partition(".")[0] for name in names} - DEPENDENCIES
+            watched = watched.union(filter(is_known, packages))
         for name in sorted(names):
-            if self._watches_all or name.partition(".")[0] in self._watched:
+            if name.partition(".")[0] in watched:
                 self._namespaces.add(name)
