@@ -1,7 +1,6 @@
 """Simulated experiments with known answers. `python -m tests.support.statistics.error_rates` prints their error rates."""
 
 import math
-from collections import Counter
 from itertools import product
 
 import numpy as np
@@ -108,23 +107,17 @@ RULES = {
 }
 
 
-def rates(case, n, trials=TRIALS):
-    """Return the shares of trials with a `false` verdict, an `unwarned` one, and a `caution`."""
-    rng, counts = np.random.default_rng(n), Counter()
+def false_share(case, n, trials=TRIALS):
+    """Return the share of trials with a false verdict, with or without a caution."""
+    rng, n_false = np.random.default_rng(n), 0
     for _ in range(trials):
         shared = rng.random(n)
         point, base = (draw(rng, shared) for draw in (EQUAL | UNEQUAL)[case])
         runs = records("a", x=base) + records("b", seed=2 if "unpaired" in case else 1, x=point)
         (c,) = compare(runs, "ab", Question()).comparisons
-        is_false = (
-            c.is_finding if case in EQUAL else c.verdict in (Verdict.EQUAL, Verdict.NO_DIFFERENCE)
-        )
-        counts.update(
-            false=int(is_false),
-            unwarned=int(is_false and not c.caution),
-            caution=int(bool(c.caution)),
-        )
-    return {name: count / trials for name, count in counts.items()}
+        is_same = c.verdict in (Verdict.EQUAL, Verdict.NO_DIFFERENCE)
+        n_false += c.is_finding if case in EQUAL else is_same
+    return n_false / trials
 
 
 def coverage(rule, batch, trials=TRIALS):
@@ -156,27 +149,18 @@ def ranking_of(values):
     return compare(runs, labels, Question(metrics=("x:lower",))).rankings[0]
 
 
-def rare_losses(n=10, trials=TRIALS):
-    """Return how often the best is dropped, and without a caution. It costs 10; rivals 8, or 48."""
-    rng, counts = np.random.default_rng(n), Counter()
+def rare_losses(n=30, trials=TRIALS):
+    """Return how often the best point is dropped. It costs 10, and its rivals 8, or 48."""
+    rng, n_dropped = np.random.default_rng(n), 0
     for _ in range(trials):
         rivals = rng.normal(8, 1, (3, n)) + 40 * (rng.random((3, n)) < 0.1)
-        found = ranking_of([rng.normal(10, 1, n), *rivals])
-        is_dropped = "0" not in found.best
-        counts.update(false=int(is_dropped), unwarned=int(is_dropped and not found.caution))
-    return {name: count / trials for name, count in counts.items()}
-
-
-def normal_rankings(n_points, n=10, trials=TRIALS):
-    """Return how often a ranking of normal points, half a standard deviation apart, has a caution."""
-    rng, means = np.random.default_rng(n), 100 + np.arange(n_points)[:, None] / 2
-    found = (ranking_of(rng.normal(means, 1, (n_points, n))) for _ in range(trials))
-    return sum(bool(ranking.caution) for ranking in found) / trials
+        n_dropped += "0" not in ranking_of([rng.normal(10, 1, n), *rivals]).best
+    return n_dropped / trials
 
 
 def idle_factors(shapes, n=30, trials=TRIALS):
     """Return how often a grid without effects shows one. Its first factor sets a Pareto tail."""
-    rng, counts = np.random.default_rng(n), Counter()
+    rng, n_shown = np.random.default_rng(n), 0
     cells = list(product(range(len(shapes)), range(2)))
     for _ in range(trials):
         runs = [
@@ -185,9 +169,8 @@ def idle_factors(shapes, n=30, trials=TRIALS):
             for replicate, x in enumerate(pareto(shapes[a])(rng, range(n)))
         ]
         report = compare(runs, [f"{a},{b}" for a, b in cells], Question(metrics=("x:lower",)))
-        shown = report.sweep.responses[0].shown
-        counts.update(false=int(bool(shown)), unwarned=int(any(not e.cautions for e in shown)))
-    return {name: count / trials for name, count in counts.items()}
+        n_shown += bool(report.sweep.responses[0].shown)
+    return n_shown / trials
 
 
 def selections(trials):
@@ -206,19 +189,15 @@ def row(name, *columns):
     return f"| {' | '.join([name, *cells])} |"
 
 
-def row_of_case(case, found):
-    return row(case, *([each[name] for each in found] for name in ("false", "unwarned", "caution")))
-
-
-SIZES = (5, 10, 20, 30)
+SIZES = (5, 30)
+BATCHES = (5, 10, 30)
 
 if __name__ == "__main__":
     for case in EQUAL | UNEQUAL:
-        print(row_of_case(case, [rates(case, n) for n in SIZES]), flush=True)
+        print(row(case, *([false_share(case, n)] for n in SIZES)), flush=True)
     for rule in RULES:
-        print(row(rule, [coverage(rule, n) for n in SIZES[:3]]), flush=True)
+        print(row(rule, [coverage(rule, n) for n in BATCHES]), flush=True)
     print("rare losses:", rare_losses())
-    print("normal rankings with a caution:", {k: normal_rankings(k) for k in (4, 12)})
     print("idle factors:", {s: idle_factors(s) for s in ((1.5, 10), (2.5, 10))})
     print("best of 12 kept:", {lead: best_is_kept(lead, 10) for lead in (0, 0.5)})
     print("best of 100 found, runs:", *selections(200))

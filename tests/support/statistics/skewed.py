@@ -152,6 +152,6 @@ def row(case, trials):
 if __name__ == "__main__":
     n_trials = int(sys.argv[1])
     for name in CASES:
-        print(row(name, n_trials), flush=True)
+        print(row(name, n_trials if name in COVERED else n_trials // 4), flush=True)
     for name, margin in zip(COVERED, (5, 30, 30, 1), strict=True):
-        print("wrong selections:", name, wrong_selections(name, margin, n_trials))
+        print("wrong selections:", name, wrong_selections(name, margin, n_trials // 4))

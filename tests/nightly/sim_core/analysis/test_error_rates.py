@@ -4,25 +4,37 @@ import pytest
 
 from tests.support.docs.pages import ROOT
 from tests.support.statistics import error_rates as simulated
+from tests.support.statistics import skewed
 
 PAGE = (ROOT / "docs/appendix/accuracy.md").read_text()
-UNSEEN = ("outbreak of 900", "the same, plus 100", "Pareto 2.5 and normal, sd 0.1", "100 in 1 %")
-"""Ten runs of these often look normal. The page says so."""
+BEYOND_THE_RUNS = (
+    "lognormal, σ 1.5 and",
+    "the same, plus",
+    "Pareto",
+    "losses in 5 %",
+    "100 in 1 %",
+)
+"""Thirty runs of these often miss the values that decide the mean. The page says so."""
 
 
 @pytest.mark.parametrize("case", simulated.EQUAL | simulated.UNEQUAL)
-def test_false_verdicts_without_a_caution_are_rare(case):
-    _, ten, twenty, thirty = found = [simulated.rates(case, n) for n in simulated.SIZES]
-    assert simulated.row_of_case(case, found) in PAGE
-    assert ten["unwarned"] <= (0.155 if case.startswith(UNSEEN) else 0.07)
-    assert max(twenty["unwarned"], thirty["unwarned"]) <= 0.07
-    if case.startswith("normal"):
-        assert max(each["caution"] for each in found) <= 0.05
+def test_false_verdicts_are_rare(case):
+    five, thirty = (simulated.false_share(case, n) for n in simulated.SIZES)
+    if case in simulated.EQUAL:
+        assert simulated.row(case, [five], [thirty]) in PAGE
+    assert thirty <= 0.07 or case.startswith(BEYOND_THE_RUNS)
+
+
+@pytest.mark.parametrize("is_paired", [True, False])
+@pytest.mark.parametrize("study", ["verdict", "sweep of 3", "sweep of 5", "one best of 3"])
+@pytest.mark.parametrize("case", skewed.COVERED)
+def test_false_claims_about_outbreaks_and_losses_stay_under_seven_percent(case, study, is_paired):
+    assert skewed.claims(case, study, 2_000, is_paired=is_paired) < 0.07
 
 
 @pytest.mark.parametrize("rule", simulated.RULES)
 def test_intervals_cover_the_mean_after_stopping(rule):
-    found = [simulated.coverage(rule, n) for n in simulated.SIZES[:3]]
+    found = [simulated.coverage(rule, n) for n in simulated.BATCHES]
     assert simulated.row(rule, found) in PAGE
     assert min(found[2:] if rule.startswith("outbreak") else found) >= 0.9
 
