@@ -40,7 +40,7 @@ ABOUT_OMISSIONS = frozenset(
 ABOUT_READING = frozenset(
     (
         *("collected-otherwise", "from-variables", "incomplete-sum", "kept-as-text", "last-value"),
-        *("metrics-draw", "not-mentioned", "reporters-failed", "total-skipped"),
+        *("metrics-draw", "not-mentioned", "outcome-unseen", "reporters-failed", "total-skipped"),
     )
 )
 """The codes of how a model or a table was read."""
