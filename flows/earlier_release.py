@@ -82,5 +82,5 @@ def _repeats_its_oldest_run(ledger: Ledger, stored: Experiment) -> bool:
     note_early(f"{stored.name} is from an earlier release, so one of its runs is repeated first")
     ((agreement, _, explanation),) = repeat(ledger, stored, [oldest], lambda _: None).runs
     if agreement != Agreement.IDENTICAL:
-        note_early(for_terminal(f"run {oldest.run_key[:12]} is not confirmed: {explanation}"))
+        note_early(for_terminal(f"run {oldest.run_key[:12]} is not confirmed: {explanation}").plain)
     return agreement == Agreement.IDENTICAL

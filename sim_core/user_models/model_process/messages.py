@@ -145,7 +145,6 @@ class Description(TypedDict, total=False):
     known: Values
     opened: Values
     libraries: dict[str, str]
-    has_indirect_libraries: bool
     may_use_numpy: bool
     obstacle_to_fork: str | None
     starts_slowly: bool
