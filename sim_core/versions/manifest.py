@@ -298,7 +298,7 @@ def _patterns_like(name: Path, folder: Path, written: set[Path]) -> list[str]:
 
 def how_to_reach(name: str) -> str:
     """Return the advice for a path that is `Checkout.unreachable`."""
-    return f"On Windows, runs see such a file only if it is named. Set inputs=[{name}]"
+    return f"On Windows, runs see such a file or folder only if it is named. Set inputs=[{name}]"
 
 
 def no_copy_of(names: list[str]) -> str:

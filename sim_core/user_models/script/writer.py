@@ -6,8 +6,10 @@ import difflib
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
+from pathlib import Path
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
@@ -136,8 +138,13 @@ def _edits(settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel
         for name, new in edited.items()
         if name != files.notebook and new != files.originals[name]
     }
+    to_copy = [] if IS_UNIX else [name for name in version.named if not Path(name).is_absolute()]
+    if changed and to_copy:
+        yield f"named = [os.path.abspath(name) for name in {to_copy!r}]"
     if changed:
         yield f"top = work_in_a_copy({relative_name(version.root, version.start)!r})"
+    if changed and to_copy:
+        yield "copy_named(top, named)"
     for name, content in changed.items():
         old = files.originals[name].splitlines(keepends=True)
         new = content.splitlines(keepends=True)
