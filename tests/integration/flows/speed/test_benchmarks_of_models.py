@@ -77,9 +77,11 @@ def test_slowdown_since_an_experiment_fails_and_the_first_difference_is_named():
         *choose_model("walk.py:Walk"),
         "experiment.name=before",
         "experiment.replicates=5",
+        "simulation.steps=100",
     )
     Path("quick.py").write_text(walk(0.08, change="+ (self.t >= 7)"))
-    done = call("benchmark", "--model", "quick.py:Walk", "--against", "before", columns=400)
+    quick = "--model", "quick.py:Walk", "simulation.steps=100"
+    done = call("benchmark", *quick, "--against", "before", columns=400)
     assert done.code == 1, done.err
     assert "slower: it takes" in done.out
     assert "with other results" in done.out

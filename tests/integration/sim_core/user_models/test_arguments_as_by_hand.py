@@ -73,11 +73,12 @@ def test_call_works_and_so_does_its_script(words, by_hand):
     ],
 )
 def test_printed_wrapper_works(name, setting, by_hand):
-    done = attempt("--model", f"calls.py:{name}", setting, "--dry-run")
+    steps = ["simulation.steps=2"] if name == "Street" else []
+    done = attempt("--model", f"calls.py:{name}", setting, *steps, "--dry-run")
     advice = r"save this as (\S+), and use --model (\S+)(.*)\n((?:\s*\n|    .*\n)+)"
     file, model, without, code = re.search(advice, done.out + done.err).groups()
     write({file: code})
-    found = ran("--model", model, *[setting] * (not without), "check_seed=false")
+    found = ran("--model", model, *[setting] * (not without), *steps, "check_seed=false")
     assert found.values("result") == [by_hand] * 2
 
 

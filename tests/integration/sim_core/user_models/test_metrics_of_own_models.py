@@ -101,7 +101,7 @@ def test_peak_and_length_of_runs_that_end_alike():
     run("Wave", "b", "parameters.top=200", "experiment.replicates=1")
     call("compare", "b", "a", "--json", "c.json")
     compared = json.loads(Path("c.json").read_text())["comparisons"]
-    assert [row["difference"] for row in compared if row["metric"] == "length"] == [-94, -82]
+    assert [row["difference"] for row in compared if row["metric"] == "length"] == [-394, -382]
 
 
 def test_labels_show_the_sign_and_those_without_it_still_resolve():

@@ -183,13 +183,14 @@ def test_reporter_with_an_effect_is_an_error_that_names_it(project, model, file,
     [("Diary", {"history": 200}), ("nested", {"served": 4}), ("objects", {"count": 3})],
 )
 def test_reporter_in_the_error_works(project, tmp_path, model, expected):
+    steps = ["simulation.steps=100"] if model == "Diary" else []
     with pytest.raises(ModelFailed, match="reported no number") as failed:
-        project.run(f"silent.py:{model}")
+        project.run(f"silent.py:{model}", *steps)
     key, example = re.search(
         r"(?s)set (collect.reporters=\S+)\n\n(.*?return .*?)\n", str(failed.value)
     ).groups()
     files = {"silent.py": Path("silent.py").read_text(), "measures.py": textwrap.dedent(example)}
-    assert Project(tmp_path, files).run(f"silent.py:{model}", key).metrics == expected
+    assert Project(tmp_path, files).run(f"silent.py:{model}", key, *steps).metrics == expected
 
 
 def test_key_in_the_warning_reads_the_list(project):
