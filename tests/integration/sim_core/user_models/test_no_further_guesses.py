@@ -123,8 +123,8 @@ def test_only_a_collector_that_precedes_all_changes_is_read_again(model):
 def test_identical_replicates_are_exact_only_if_declared():
     sweep = "-m", "--model", "m.py:price", "parameters.firms=2,3,4", "metrics.price=lower", TABLES
     found = ran(*sweep, name="price")
-    (warning,) = found.warnings
-    assert "comparison.deterministic=true" in warning
+    (note,) = (line.strip() for line in found.said.splitlines() if "identical results" in line)
+    assert (found.warnings, "comparison.deterministic=true" in note) == ([], True)
     assert found.said.count("no randomness") == 1
     assert "(13.0), followed by firms 3 and firms 2" in found.said
     assert "price falls with firms (16 to 13)" in found.said
@@ -133,7 +133,7 @@ def test_identical_replicates_are_exact_only_if_declared():
     with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
         guess = "json_set(details, '$.uses_no_randomness', json('true'))"  # as releases stored it
         ledger.execute(f"UPDATE summary SET details = {guess}")
-    assert warning in said("compare", "price")
+    assert note.removeprefix("note: ") in said("compare", "price")
 
     declared = ran(*sweep, "comparison.deterministic=true", name="price").said
     for text in (said("compare", "price", "--deterministic"), declared):
