@@ -295,7 +295,7 @@ def test_run_that_fails_again_in_the_same_way_counts_as_published(
     assert reconcile_workspace(folder, Console(quiet=True))
 
 
-def test_quarantined_run_is_left_out_of_means(folder: Path) -> None:
+def test_point_with_a_quarantined_run_has_no_means(folder: Path) -> None:
     run(folder)
     with closing(sqlite3.connect(folder / "ledger.db")) as db, db:
         [(key,)] = db.execute("SELECT run_key FROM run WHERE id = 2")
@@ -304,7 +304,7 @@ def test_quarantined_run_is_left_out_of_means(folder: Path) -> None:
     run(folder, "validation.mode=strict")
     found = content(folder)
     assert (found["none"]["status"], found["flipper"]["status"]) == ("FAILED", "FINISHED")
-    assert "messages_sent_ci_low" not in found["none"]["metrics"], "one replicate is left"
+    assert "messages_sent" not in found["none"]["metrics"]
 
 
 def test_deleted_experiment_is_deleted_in_mlflow_and_others_stay(folder: Path) -> None:

@@ -55,7 +55,7 @@ def test_files_have_every_comparison(finished: Path, tmp_path: Path) -> None:
 def test_baseline_turns_the_verdict_around(finished: Path) -> None:
     verdicts = []
     for baseline, point in (("few", "many"), ("many", "few")):
-        argv = ("sweep", "--baseline", baseline, "--metric", "messages_sent")
+        argv = ("sweep", "--baseline", baseline, "--metric", "messages_sent", "--alpha", "0.2")
         found = {c["point"]: c["verdict"] for c in compared(finished, *argv)["comparisons"]}
         verdicts.append(found[point])
     assert verdicts == ["worse", "better"]
