@@ -91,6 +91,15 @@ class Preparation(Capability):
         """
 
 
+class OwnLength(Capability):
+    """A setting other than `simulation.steps` decides the horizon, as AgentPy's parameter `steps` does."""
+
+    def own_steps(self, values: Mapping[str, Any]) -> float | None:
+        """Return the number of steps that completed values ask for, or None if they leave it open."""
+        del values
+        return None
+
+
 class Sizing(Capability):
     """The model knows how large a run is. The engine batches runs, and refuses what cannot fit."""
 

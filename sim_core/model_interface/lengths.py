@@ -1,6 +1,6 @@
 """The lengths of runs that `simulation.steps` does not give.
 
-A model's own settings may say how many steps a run takes (`OwnLength`). Or nobody knows it before
+A model's own settings may say how many steps a run takes (`capabilities.OwnLength`). Or nobody knows it before
 the run has ended. Such an *open run* has the horizon `OPEN`:
 
 - The engine treats it as any other run that stops early. Its segments end at checkpoints, and the last
@@ -16,8 +16,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from typing import Any
-
-from quorumlab.sim_core.model_interface.capabilities import Capability
 
 STEPS = "simulation.steps"
 OPEN = 9_999_991
@@ -49,12 +47,3 @@ def tied_parameter(steps: object) -> str | None:
 def horizon_in_words(steps: int) -> str:
     """Return what follows "at step 50 of"."""
     return "a run without a set length" if steps == OPEN else f"{steps:,}"
-
-
-class OwnLength(Capability):
-    """A setting other than `simulation.steps` decides the horizon, as AgentPy's parameter `steps` does."""
-
-    def own_steps(self, values: Mapping[str, Any]) -> float | None:
-        """Return the number of steps that completed values ask for, or None if they leave it open."""
-        del values
-        return None

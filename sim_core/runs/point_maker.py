@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.factors import values_at
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.lengths import OwnLength
+from quorumlab.sim_core.model_interface.capabilities import OwnLength
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values

@@ -35,6 +35,7 @@ from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.model_interface.capabilities import (
     Checkpointing,
     Hashing,
+    OwnLength,
     Placement,
     PointNames,
     Preparation,
@@ -43,7 +44,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
     Sizing,
 )
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, digest_records
-from quorumlab.sim_core.model_interface.lengths import OPEN, STEPS, OwnLength, tied_parameter
+from quorumlab.sim_core.model_interface.lengths import OPEN, STEPS, tied_parameter
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache

@@ -62,7 +62,7 @@ def expect_clear_course(settings: ExternalSettings, loaded: LoadedModel) -> None
         ConfigurationError: with the settings that decide.
     """
     binding = binding_of(settings)
-    if not binding.is_stepwise:
+    if not (binding.is_stepwise and settings.stamp):  # an earlier release's run is only repeated
         return
     is_open = settings.simulation.steps == OPEN
     if is_open and settings.stop_when == "never":
