@@ -22,7 +22,7 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.model_process.startup._quorumlab_writers import mark, marks_of
+from quorumlab.sim_core.user_models.model_process.startup._quorumlab_writers import UNSEEN, mark, marks_of
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.conflicts import as_override
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
@@ -78,7 +78,7 @@ def end_writing(checkout: Checkout, opened: Opened) -> None:
 def writing_again(checkout: Checkout, opened: Opened) -> Iterator[None]:
     """Tell other runs that the block repeats a run with a plain script, which leaves no marks itself."""
     for path in _shared(checkout, opened.written):
-        mark(this_writer(), str(path))
+        mark(this_writer(), str(path), is_unseen=True)
     try:
         yield
     finally:
@@ -123,23 +123,22 @@ def _is_since(file: Path, time_ns: int) -> bool:
         return False
 
 
-def _process_of(writers_mark: Path) -> psutil.Process | None:
-    """Return the process that has left a mark, unless its run has ended."""
+def _writer_of(writers_mark: Path) -> tuple[psutil.Process, bool] | None:
+    """Return the process that has left a mark and whether it writes unseen, unless its run has ended."""
     try:
-        return psutil.Process(int(writers_mark.read_bytes()))
+        content = writers_mark.read_bytes()
+        return psutil.Process(int(content.removesuffix(UNSEEN))), content.endswith(UNSEEN)
     except (FileNotFoundError, ValueError, psutil.Error):
         return None
 
 
 def _is_open(writers_mark: Path, file: Path) -> bool:
-    """Return whether the process that has left a mark has a file open."""
-    process = _process_of(writers_mark)
-    if process is None:
+    """Return whether the run that has left a mark may be writing a file at this moment."""
+    if (writer := _writer_of(writers_mark)) is None:
         return False
-    if writers_mark.name == str(process.pid):  # the worker itself, in `writing_again`
-        return True
+    process, is_unseen = writer
     try:
-        return str(file.resolve()) in {f.path for f in process.open_files()}
+        return is_unseen or str(file.resolve()) in {each.path for each in process.open_files()}
     except psutil.Error:  # it has ended
         return False
 
@@ -153,7 +152,7 @@ def _is_written_by_a_run(path: Path) -> bool:
     if not times:
         return False
     latest = max(times, key=times.__getitem__)
-    return any(_is_since(each, times[latest]) or _process_of(each) for each in _marks(latest))
+    return any(_is_since(each, times[latest]) or _writer_of(each) for each in _marks(latest))
 
 
 def _may_be_shared(checkout: Checkout, path: Path, name: str) -> bool:

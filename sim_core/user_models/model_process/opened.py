@@ -54,9 +54,9 @@ class _RunWatch(Watch):
             self.catch_up()
             _keep(kind, path, stamp)
 
-    def announce_writing(self, path: str) -> None:
+    def announce_writing(self, path: str, *, is_unseen: bool = False) -> None:
         if not self.is_paused:
-            super().announce_writing(path)
+            super().announce_writing(path, is_unseen=is_unseen)
 
     def catch_up(self) -> None:
         if stat(self.journal).st_size > self.position:
@@ -138,12 +138,13 @@ def forget_written(paths: Iterable[str]) -> None:
 
 def note_output(path: Path, *, is_appended: bool = False) -> None:
     """Record a file that another program is known to write."""
+    _watch.announce_writing(str(path))
     _watch.note(APPEND if is_appended else UPDATE, os.path.normpath(path.absolute()))
 
 
 def announce_output(path: Path) -> None:
     """Tell other runs that another program is about to write a file."""
-    _watch.announce_writing(str(path))
+    _watch.announce_writing(str(path), is_unseen=True)
 
 
 def own_variables() -> dict[str, str]:

@@ -145,11 +145,11 @@ class Watch:
         if path is not None:
             self.note(kind, path)
 
-    def announce_writing(self, path: str) -> None:
+    def announce_writing(self, path: str, *, is_unseen: bool = False) -> None:
         """Tell other runs that this one is about to write a file, unless the file is private."""
         if self._marks and not os.path.realpath(path).startswith(self.top + os.sep):
             try:  # noqa: SIM105
-                writers.mark(os.environ[writers.WRITER], path)
+                writers.mark(os.environ[writers.WRITER], path, is_unseen=is_unseen)
             except (OSError, KeyError, ValueError):  # the worker leaves a mark when the run ends
                 pass
 

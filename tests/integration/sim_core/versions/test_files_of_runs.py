@@ -132,8 +132,8 @@ def test_cache_that_is_tried_and_then_written_is_an_output():
 def test_earlier_output_that_the_model_misses_is_named_and_then_seen():
     model("x == 2 and open('fit', 'w')", "return 9 if os.path.exists('fit') else 1")
     results(FUNCTION, "parameters.x=2")
-    assert "inputs=[fit]" in warnings(FUNCTION)
-    assert results(FUNCTION) == ([9], 0)
+    assert "inputs=[fit]" in run(FUNCTION).findings.records[0].error
+    assert results(FUNCTION, "inputs=[fit]") == ([9], 0)
 
 
 def test_earlier_output_that_the_model_would_add_to_is_kept():
@@ -147,13 +147,14 @@ def test_earlier_output_that_the_model_would_add_to_is_kept():
     assert [path.read_text() for path in Path("workspace/replaced").glob("*/all")] == [earlier]
 
 
-def test_shared_file_gets_a_warning_only_if_runs_overlap():
+def test_shared_file_fails_the_runs_only_if_runs_overlap():
     meet = "touch out/$1; until [ $(ls out | wc -l) -ge 2 ]; do sleep 0.1; done; sleep 0.1"
     write({"m.sh": f"{meet}; echo result: 1 | dd of=out/r conv=notrunc"})
     Path("out").mkdir()
     shared = ("sh m.sh {seed}", TWO, "ignore=[out/]", "collect.file=out/r", "limits.max_seconds=60")
-    assert "at the same time" in warnings(*shared, "executor=processes", "executor.num_cpus=2")
-    assert "at the same time" not in warnings(*shared, "fresh=true")
+    records = run(*shared, "executor=processes", "executor.num_cpus=2").findings.records
+    assert ["at the same time" in record.error for record in records] == [True, True]
+    assert results(*shared) == ([1, 1], 0)
 
 
 def test_script_keeps_its_own_modules_and_startup_code(monkeypatch, tmp_path):

@@ -4,11 +4,13 @@ import json
 import os
 import shutil
 import subprocess
+import time
 from pathlib import Path
 
 import pandas as pd
 import pytest
 
+from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models import pool
 from quorumlab.sim_core.versions import store
@@ -84,7 +86,7 @@ def test_comments_documents_studies_exports_and_a_move_make_no_new_version(proje
     os.chdir(project.rename(project.with_name("moved")))
     done = command("m.py:f", "experiment.name=a")
     assert "1 reused" in done.out, done
-    assert "environment variable, a database or a URL" in done.out
+    assert "stored run" not in done.out
 
 
 def test_value_in_an_exception_is_code():
@@ -254,13 +256,21 @@ def test_huge_folder_counts_by_what_the_model_uses(monkeypatch):
     assert "other/0.csv changed" in command(*model).out
 
 
-def test_outside_file_that_changes_between_runs_is_reported():
+def test_outside_file_that_changes_between_runs_fails_the_run():
     write({"m.py": READ, "../rate": "1"})
     spec = first_run("m.py:f", "parameters.path=../rate")
     assert "warnings" not in next(simulate(spec)).details
     write({"../rate": "9"})
-    warning = next(simulate(spec)).details["warnings"][0]
-    assert (warning["code"], warning["subjects"]) == ("input-changed", ["../rate"])
+    with pytest.raises(ModelFailed, match="rate changed while the experiment ran"):
+        next(simulate(spec))
+
+
+def test_runs_that_may_have_read_a_folder_too_large_to_hash_are_not_shared(monkeypatch):
+    monkeypatch.setattr("quorumlab.sim_core.versions.fingerprints.MAX_FILES", 2)
+    model = ("echo result: $(cat {data}/0) #{seed}", "parameters.data=../data")
+    for rate in (1, 1, 9):
+        write({f"../data/{n}": str(rate) for n in range(3)})
+        assert results(*model, f"experiment.name=e{time.time_ns()}") == ([rate], 0)
 
 
 def test_library_that_is_imported_late_counts(tmp_path, monkeypatch):
@@ -302,7 +312,7 @@ def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
 
 def test_manifests_are_read_from_postgresql(postgres):
     code = "class M:\n def step(self): pass\n def metrics(self): return int(open('../n').read())"
-    model = ("m.py:M", "ledger=postgresql", f"ledger.url='{postgres.create()}'")
+    model = ("m.py:M", "simulation.steps=2", "ledger=postgresql", f"ledger.url='{postgres.create()}'")
     for n, reused in ((1, 0), (1, 1), (9, 0)):
         write({"m.py": code, "../n": str(n)})
         assert results(*model) == ([n], reused)
