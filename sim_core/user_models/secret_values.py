@@ -22,6 +22,8 @@ SECRET = re.compile(
 )
 OF_A_VARIABLE = re.compile(r"(.*_)?(KEY|PAT|PW|DSN|WEBHOOK(_URL)?)(_?\d+)?", re.IGNORECASE)
 """Further names. As those of parameters, they usually mean something else."""
+WORDS = re.compile(r"[a-z_]{,15}")
+"""A value such as that of `SORT_KEY=income`."""
 PASSWORD_IN_URL = re.compile(r"://[^/\s:@]*:([^\s@]+)@|(?:password|token|key)=([^&;\s]+)", re.I)
 
 
@@ -42,7 +44,8 @@ def is_secret_variable(name: str, value: str) -> bool:
     """
     if len(value) < MIN_SECRET or name == "PWD":
         return False
-    return is_secret(name) or bool(OF_A_VARIABLE.fullmatch(name) or PASSWORD_IN_URL.search(value))
+    is_key = OF_A_VARIABLE.fullmatch(name) and not WORDS.fullmatch(value)
+    return is_secret(name) or bool(is_key or PASSWORD_IN_URL.search(value))
 
 
 class Secrets:

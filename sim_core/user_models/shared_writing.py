@@ -22,7 +22,11 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.model_process.startup._quorumlab_writers import UNSEEN, mark, marks_of
+from quorumlab.sim_core.user_models.model_process.startup._quorumlab_writers import (
+    UNSEEN,
+    mark,
+    marks_of,
+)
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.conflicts import as_override
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at

@@ -61,11 +61,14 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.locks import lock, open_to_lock, unlock
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
+from quorumlab.sim_core.user_models.secret_values import Secrets
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 from quorumlab.sim_core.versions.freeze import FROM_CELLS
 
 Choices = Mapping[str, Mapping[str, object]]
 """For each parameter, its values by their labels."""
+LONG_KEY = 12
+"""A shorter secret of the environment, such as `postgres`, may stand in code by chance."""
 POLICIES = "intervention.apply"
 """The key in `Choices` for the functions of an intervention. These functions are not found through
 a lookup function. Instead, each has a separate `FILE.py:NAME` entry in `ModelFile.lookups`."""
@@ -281,8 +284,9 @@ def expect_no_secret(statements: Iterable[str]) -> None:
     Raises:
         ConfigurationError: A statement appears to contain a key or password.
     """
+    secrets = Secrets({name: value for name, value in os.environ.items() if len(value) >= LONG_KEY})
     for statement in statements:
-        if is_secret("", statement.encode()):
+        if is_secret("", statement.encode()) or secrets.hidden(statement) != statement:
             raise ConfigurationError(
                 f"`{re.split('[=(:]', statement)[0].strip()}` seems to hold a key or a password, and would "
                 "be stored with the model. Let the model read it from os.environ. "

@@ -312,7 +312,12 @@ def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
 
 def test_manifests_are_read_from_postgresql(postgres):
     code = "class M:\n def step(self): pass\n def metrics(self): return int(open('../n').read())"
-    model = ("m.py:M", "simulation.steps=2", "ledger=postgresql", f"ledger.url='{postgres.create()}'")
+    model = (
+        "m.py:M",
+        "simulation.steps=2",
+        "ledger=postgresql",
+        f"ledger.url='{postgres.create()}'",
+    )
     for n, reused in ((1, 0), (1, 1), (9, 0)):
         write({"m.py": code, "../n": str(n)})
         assert results(*model) == ([n], reused)
