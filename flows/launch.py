@@ -70,6 +70,7 @@ from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.groups import expect_callers_place
 from quorumlab.tasks.name import NamedPlan, name_plan
 from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.shared_seeds import expect_own_seeds_ahead
 
 if TYPE_CHECKING:
     from quorumlab.flows.slurm.jobs import Job
@@ -149,6 +150,7 @@ def _checked_plan(
     with planning_cache(config.workspace, named.name):
         for example in named.plan.examples:
             load_model(example.model).check(example)
+        expect_own_seeds_ahead(config, named.plan)
     if config.validation.expectations:
         from quorumlab.tasks.validation.user_expectations import own_expectations
 

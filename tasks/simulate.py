@@ -67,6 +67,7 @@ from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.shared_seeds import SeedWatch, refusing_shared_seeds
 
 POLL_SECONDS = 1.0
 SHARED_POLL_SECONDS = 0.25
@@ -103,7 +104,7 @@ def simulate(
     executed: list[int] = []  # the number of executed runs in each round
     is_seed_checked = False
     stages = orchestrator or Orchestrator()
-    with contextlib.ExitStack() as stack:
+    with refusing_shared_seeds(session), contextlib.ExitStack() as stack:
         delivery = stack.enter_context(
             delivering(session.workspace.folder, session.warn, session.listener.note)
         )
@@ -205,6 +206,7 @@ class _Dispatcher:
         self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
         """Whether the number of rounds is unknown in advance, because it depends on the results."""
         self._followers = Followers(session)
+        self._seeds = SeedWatch(session)
         self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
             named_metrics(session.config.model_dump(mode="json")).values()
         )
@@ -334,6 +336,7 @@ class _Dispatcher:
                         expect_no_misspelt_metric(self._session)
                     if done:
                         first_runs.review(waiting, failed=context.errors, is_idle=False)
+                    self._seeds.look(len(self._executions))
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)

@@ -28,6 +28,7 @@ from quorumlab.sim_core.runs.run_row import DESCRIBED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.shared_seeds import expect_own_seeds, refusing_shared_seeds
 from quorumlab.tasks.validation.files import has_suites
 from quorumlab.tasks.validation.ledger_rules import VALIDATOR, Checked, with_suites, with_suites_in
 
@@ -39,7 +40,12 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
         session: The experiment's session.
         effort: The result of `simulate`. It is not used, but passing it shows in Prefect that this
             stage depends on `simulate`.
+
+    Raises:
+        ConfigurationError: the replicates share a seed.
     """
+    with refusing_shared_seeds(session):
+        expect_own_seeds(session, is_complete=True)
     del effort
     if session.config.validation.mode == "off":
         return None

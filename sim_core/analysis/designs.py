@@ -132,19 +132,19 @@ def salib_problem(names: list[str]) -> dict[str, object]:
     return {"num_vars": len(names), "names": names, "bounds": [[0.0, 1.0]] * len(names)}
 
 
-def shared_seed_advice(config: Mapping[str, Any]) -> str:
-    """Return the message of `shared_seed_doubt`, or an empty string."""
-    return str(shared_seed_doubt(config) or "")
-
-
 def shared_seed_doubt(config: Mapping[str, Any]) -> Doubt | None:
-    """Return a warning if stored settings sample many points, and give all the same seed."""
+    """Return a warning if stored settings sample many points, and give all the same seed.
+
+    A new experiment is refused with its text (`tasks/shared_seeds.py`).
+    """
     design = config.get("design", {})
     section = config.get("experiment", {})
     is_sampled = design.get("kind") in ("random", "latin_hypercube", "sobol")
     is_single = section.get("replicates") == 1 and not section.get("until")
-    is_exact = config.get("comparison", {}).get("deterministic")
-    if not is_sampled or not is_single or is_exact or design.get("seed_per_point"):
+    is_meant = (
+        config.get("comparison", {}).get("deterministic") or config.get("fixed_seeds") == "keep"
+    )
+    if not is_sampled or not is_single or is_meant or design.get("seed_per_point"):
         return None
     return Doubt(
         "shared-seed",

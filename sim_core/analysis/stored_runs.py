@@ -39,7 +39,7 @@ from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, di
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed
+from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed, is_factor
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
@@ -334,7 +334,7 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
     if not model.is_current(config) and is_before_0_8(experiment.environment):
         yield EARLIER_RELEASE
     seeded = SingleSeed.of(stored_model(config["model"]))
-    yield from seeded.shared_seed_doubts(_seeds_of_points(experiment, rows))
+    yield from seeded.shared_seed_doubts(seeds_of_points(experiment, rows))
     shared = shared_seed_doubt(config)
     details = (model.details_for(_settings_of(experiment, row.point), row.details) for row in rows)
     is_exact = all(row.details.get("draws_nothing") for row in rows)
@@ -343,17 +343,27 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
     yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
 
 
-def _seeds_of_points(experiment: Experiment, rows: Sequence[RunRow]) -> list[PointSeeds]:
-    """Return the points with their replicates, or an empty list if each has only one."""
-    if not any(row.replicate for row in rows):
+def seeds_of_points(experiment: Experiment, rows: Sequence[RunRow]) -> list[PointSeeds]:
+    """Return the points with their replicates, or an empty list if no seed can be shared."""
+    has_seeds = experiment.config.get("fixed_seeds") or any("own_seeds" in r.details for r in rows)
+    if not (has_seeds or any(row.replicate for row in rows)):
         return []
     rows_by_point: dict[int, list[RunRow]] = {}
     for row in rows:
         rows_by_point.setdefault(row.point, []).append(row)
     return [
-        PointSeeds(_settings_of(experiment, point), len(point_rows), partial(_is_drawn, point_rows))
+        PointSeeds(
+            _settings_of(experiment, point),
+            len(point_rows),
+            partial(_is_factor, experiment.config, point_rows),
+            [row.details for row in point_rows if row.has_result],
+        )
         for point, point_rows in rows_by_point.items()
     ]
+
+
+def _is_factor(config: Mapping[str, Any], rows: Sequence[RunRow], key: str) -> bool:
+    return is_factor(config, key) or _is_drawn(rows, key)
 
 
 def _is_drawn(rows: Sequence[RunRow], key: str) -> bool:

@@ -11,6 +11,10 @@ class Details(TypedDict, total=False):
 
     seed: int  # as the model got it
     mesa_seed: int  # what a Mesa model without a seed was given
+    own_seeds: dict[
+        str, list[Any]
+    ]  # what its code gave to generators; see `user_models.shared_seeds`
+    has_unseeded: bool  # a generator that it made without a seed was given one
     length: int  # the steps that the model took
     changed: list[str]  # the attributes that its intervention gave another value, or "apply"
     source: str  # where the metrics were found

@@ -49,11 +49,15 @@ OWN_EXPECTATION = "expect_"
 """The name prefix of a user's expectation, and so of the error of a run that fails it."""
 DESCRIBED = "your expectation "
 """The prefix of that error if the expectation has a description."""
+REFUSED = "the experiment was refused: "
+"""The prefix of the error of a run that is right in itself, but not as a replicate of the others."""
 
 
 def is_damage(state: str, error: str | None) -> bool:
     """Return whether a run is quarantined by a rule of the ledger. `replay` may repair it."""
-    return state == State.QUARANTINED and not (error or "").startswith((OWN_EXPECTATION, DESCRIBED))
+    return state == State.QUARANTINED and not (error or "").startswith(
+        (OWN_EXPECTATION, DESCRIBED, REFUSED)
+    )
 
 
 def _printable(text: str) -> str:

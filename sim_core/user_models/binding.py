@@ -42,7 +42,7 @@ Kind = Literal["function", "method", "steps", "agentpy", "hydra", "script", "com
 SeedType = Literal["int", "int31", "numpy", "random", "random_state"]
 Source = Literal["metrics", "collectors", "recorder", "step", "attributes"]
 LIKE_A_SEED = re.compile(r"(?!(?:n|num|number)_)(.*_)?seed\d*", re.IGNORECASE)
-"""The names that get a warning if they stay fixed. One such as `num_seed` is a count."""
+"""The names that are refused if they stay fixed. One such as `num_seed` is a count."""
 FURTHER_PLACES = "nested_seeds"
 """The extra for a seed in a place that no signature declares, such as a dictionary of the study."""
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"

@@ -62,7 +62,6 @@ from quorumlab.sim_core.user_models.detection.detect import (
     with_binding,
     with_dictionaries,
 )
-from quorumlab.sim_core.user_models.detection.objects import with_seeds_in_objects
 from quorumlab.sim_core.user_models.detection.states import with_states
 from quorumlab.sim_core.user_models.frozen import (
     SOURCE_KEYS,
@@ -194,7 +193,6 @@ class External(
         found = with_dictionaries(_detected(given, values), loaded_model_of(given), values)
         expect_stepped(found, loaded_model_of(given))
         found = with_states(found, loaded_model_of(given), values)
-        found = with_seeds_in_objects(found, loaded_model_of(given))
         expect_unambiguous(found, loaded_model_of(given), values)
         return values | {
             **_findings(found, values),

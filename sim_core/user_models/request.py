@@ -11,6 +11,7 @@ The seeds are decided here:
 2. The binding's `seed_parameter` gets the run's seed.
 3. Each of its `further_seeds` gets a seed that is derived from the run's seed and the parameter's name,
    so that no two generators draw the same stream.
+4. With `fixed_seeds=vary`, the other parameters that are named like seeds are varied (`fixed_seeds.py`).
 
 `model_process/calling/seeds.py` then seeds the global generators. A parameter or seed that only a file
 has is written into that file (`editing.py`), and is not passed as an argument.
@@ -26,6 +27,7 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.user_models.binding import FURTHER_PLACES, Binding
 from quorumlab.sim_core.user_models.editing import value_at
+from quorumlab.sim_core.user_models.fixed_seeds import chosen_seeds, kept_places, with_chosen_seeds
 from quorumlab.sim_core.user_models.intervention import STEP, values_of
 from quorumlab.sim_core.user_models.isolation import forced_by
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
@@ -103,6 +105,7 @@ def edited_files(
     files = loaded.edited_files(settings, binding_of(settings).kind)
     if not files.originals:
         return {}
+    settings = with_chosen_seeds(settings, model_seed(settings, replicate))
     seeds = {path: seed for path, (_, seed) in seeds_of(settings, replicate).items()}
     of_files = loaded.signature(settings).get("of_files", ())
     arguments = [path for path in seeds if path.partition(".")[0] not in of_files]
@@ -115,6 +118,10 @@ def prepared_request(
     """Return the request for a run, with the `edits` that `LoadedModel.ask` puts into the copy first."""
     binding = binding_of(settings)
     seeds = seeds_of(settings, replicate)
+    edits = edited_files(settings, replicate, loaded)
+    run_seed = model_seed(settings, replicate)
+    chosen = chosen_seeds(settings, run_seed)
+    settings = with_chosen_seeds(settings, run_seed)
     of_files = loaded.signature(settings).get("of_files", ())
     request: Request = {
         "task": None,
@@ -124,11 +131,14 @@ def prepared_request(
             k: v for k, v in loaded.call(settings).parameters.items() if k not in of_files
         },
         "classes": makers_of(settings),
-        "seed": model_seed(settings, replicate),
+        "seed": run_seed,
         "seeds": {
             path: seed for path, seed in seeds.items() if path.partition(".")[0] not in of_files
         },
         "is_seed_passed": binding.seed_parameter is not None,
+        "is_seed_given": settings.seed_is_given,
+        "handed_seeds": [run_seed, *(seed for _, seed in seeds.values()), *chosen.values()],
+        "kept_seeds": kept_places(settings),
         "seeding": seeding_of(settings),
         "replicate": replicate.number,
         "steps": steps_to_request(settings, binding),
@@ -149,7 +159,6 @@ def prepared_request(
         function = settings.intervention.get(APPLY)
         values = values_of(settings.intervention)
         request["intervention"] = {"step": step, "apply": function, "values": values}
-    edits = edited_files(settings, replicate, loaded)
     if edits:
         request |= {"edits": edits, "has_edits": True}
     if binding.kind == "script":

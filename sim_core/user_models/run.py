@@ -92,11 +92,6 @@ KEPT_RESPONSES = 5
 MAX_SHOWN_PARAMETERS = 8
 """Of more parameters, an error shows only those that the user has set."""
 CANNOT_RESUME = Doubt("cannot-resume", "Interrupted runs start over: {subjects}.")
-APPENDED_TWICE = Doubt(
-    "appended-twice",
-    "The check of the seed repeated one run, which appended to {subjects} again",
-    advice="To avoid that, set check_seed=false.",
-)
 
 
 class ExternalRun(SeparateProcess):
@@ -361,6 +356,10 @@ class ExternalRun(SeparateProcess):
             details["source"] = source
         if (mesa_seed := done.get("mesa_seed")) is not None:
             details["mesa_seed"] = mesa_seed
+        if own_seeds := done.get("own_seeds"):
+            details["own_seeds"] = own_seeds
+        if done.get("has_unseeded"):
+            details["has_unseeded"] = True
         if units := done.get("units"):
             details["units"] = {stored_name(name): unit for name, unit in units.items()}
         if categories := done.get("categories"):
@@ -401,11 +400,10 @@ class ExternalRun(SeparateProcess):
             details["changed"] = done["changed"]
         if (length := done.get("length", done.get("step"))) is not None:
             details["length"] = length
-        if self._check is not None:
-            if twice := self._folder.appended_in_place(opened):
-                warnings.append(replace(APPENDED_TWICE, subjects=tuple(twice)))
+        # A repeat would append to the user's file a second time.
+        if self._check is not None and not self._folder.appended_in_place(opened):
             with writing_again(self._loaded.checkout, opened):
-                self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
+                self._verdict = self._check.verdict(done, self._ask)
         details |= self._verdict
         warnings += map(from_stored, details.get("warnings", ()))
         # Checkpoints of earlier releases hold warnings as plain text, and the resumed run may give the
@@ -463,8 +461,6 @@ class ExternalRun(SeparateProcess):
         seed = self._binding.seed_parameter
         if seed and "'int' object has no attribute" in error:
             yield f"If {seed} must be a generator, set seed_type=numpy or seed_type=random"
-        if self._seed >= 2**31 and "Overflow" in error:  # other languages: see flows/experiment.py
-            yield "If the seed is too large for the model, set seed_type=int31"
         if "'str' object" in error:
             yield from functions_by_name(self._call)
         if "'dict' object has no attribute" in error:

@@ -11,6 +11,7 @@ from typing import Annotated, ClassVar, Literal
 
 from pydantic import (
     AfterValidator,
+    BeforeValidator,
     Field,
     JsonValue,
     TypeAdapter,
@@ -34,6 +35,18 @@ _ANY_NUMBERS = TypeAdapter(dict[str, JsonValue])
 Seeding = Literal["shared", "single", "separate"]
 """With `shared`, all generators got the same seed, as they did before 0.3.0. With `separate`, each
 has its own. `single` is for a model to which both give the same numbers, so its runs keep their keys."""
+FixedSeeds = Literal["vary", "keep"] | tuple[str, ...]
+
+
+def _as_fixed_seeds(given: object) -> object:
+    places = given if isinstance(given, list | tuple) else [None]
+    are_places = all(re.fullmatch(r"[^/\\]+:\d+|parameters\..+", str(each)) for each in places)
+    if not (are_places or given in (None, "vary", "keep")):
+        raise ValueError(
+            "expected vary, keep, or a list of the lines and keys whose seeds stay, "
+            "such as [land.py:7,parameters.layout_seed]"
+        )
+    return given
 
 
 def _naming_an_attribute(stop_when: str | None) -> str | None:
@@ -162,6 +175,11 @@ class ExternalSettings(ModelSettings):
     further_seeds: Added[Texts | None] = None
     """Further parameters that each get a seed of their own. The default is the parameters that have
     a usual name for a seed."""
+    fixed_seeds: Added[Annotated[FixedSeeds | None, BeforeValidator(_as_fixed_seeds)]] = None
+    """What happens to a seed that the model's code or a parameter fixes, such as
+    `np.random.seed(42)`. With `vary`, each replicate gets its own seed in its place. With `keep`, it
+    stays. A list such as `[land.py:7]` names the lines or keys whose seeds stay, while all others
+    vary. By default, quorumlab refuses a seed that replicates would share."""
     stop_when: Added[Annotated[str | None, AfterValidator(_naming_an_attribute)]] = None
     """The attribute with which a model that takes steps ends its run, such as `done` or `not
     running`. `step` stands for what `step()` returns. With `never`, no attribute ends a run. By

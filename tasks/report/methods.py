@@ -10,6 +10,8 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.prose import Cited, equations, span_of
 from quorumlab.sim_core.model_interface.lengths import OPEN
+from quorumlab.sim_core.model_interface.seeds import SingleSeed
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.text.messages import MAX_NAMED
 from quorumlab.tasks.report.origin import Origin, code_of
 from quorumlab.tasks.report.references import REFERENCES
@@ -35,6 +37,7 @@ def methods_of(
     """
     sentences = [
         _describe_model(records, config, origin),
+        *SingleSeed.of(stored_model(config.model)).seed_sentences(config),
         *_describe_outcomes(config),
         *found.methods,
     ]

@@ -16,7 +16,6 @@ from quorumlab.flows.speed.estimates.sampling import try_points
 from quorumlab.flows.speed.estimates.storage import measure_storage
 from quorumlab.flows.speed.estimates.totals import Totals, estimate
 from quorumlab.flows.speed.estimates.trial import TriedRun
-from quorumlab.sim_core.analysis.designs import shared_seed_advice
 from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, factor_in_words
 from quorumlab.sim_core.config import ExecutorConfig, ExperimentConfig
 from quorumlab.sim_core.ledger.access import opened
@@ -25,13 +24,11 @@ from quorumlab.sim_core.methods.choice import narrator_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
-from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_result
@@ -132,23 +129,8 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
         yield Note("uncertain", f"{key}: {factor_in_words(factor)}")
     for key, values in config.uncertainty.columns().items():
         yield Note("uncertain", f"{key}: {column_in_words(values)} of {config.uncertainty.table}")
-    if advice := shared_seed_advice(config.model_dump(mode="json")):
-        yield Note("note", advice, is_warning=True)
-    yield from (Note("note", str(each), is_warning=True) for each in _shared_seeds(config, plan))
     if n_missing < n_runs:
         yield Note("reused", f"{n_runs - n_missing} of these runs have a result already")
-
-
-def _shared_seeds(config: ExperimentConfig, plan: Plan) -> list[Doubt]:
-    """Return the warning about seeds that the user has set. The trial gives those about defaults."""
-    stored = config.model_dump(mode="json")
-    drawn = {*config.uncertainty.factors, *config.uncertainty.columns()}
-    points = [
-        PointSeeds(stored | point.settings, config.experiment.replicates, drawn.__contains__)
-        for point in plan.points
-    ]
-    doubts = SingleSeed.of(load_model(config.model)).shared_seed_doubts(points)
-    return [each for each in doubts if each.code == "seed-is-set"]
 
 
 def _model_lines(

@@ -71,7 +71,12 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
     if has_no_binding(experiment.config) or not row.has_result:
         detected = Found(names, "any", likely_mesa_seed(settings, replicate, loaded))
     else:
-        detected = Found(names, row.details.get("source"), row.details.get("mesa_seed"))
+        detected = Found(
+            names,
+            row.details.get("source"),
+            row.details.get("mesa_seed"),
+            row.details.get("has_unseeded", False),
+        )
     _warn_of_changed_files(loaded, row, console)
     return script_of(
         settings,

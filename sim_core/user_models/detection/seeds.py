@@ -10,14 +10,15 @@ A missed seed makes all replicates equal, and a wrong one overwrites a real para
    the first or below it, gets none: the model usually falls back on the first.
 
 For `def town(seed=1, random_seed=2, layout_seed=3)`, `seed` is the first, and `random_seed` is a further
-seed. `layout_seed` only gets a warning, because such a seed is often meant to stay fixed.
+seed. `layout_seed` gets none, because such a seed is often meant to stay fixed.
 
 A seed may also be where no signature declares it: in a dictionary that the study supplies, or in a default
 that JSON cannot hold. Such candidates follow the same rules, but come after all others. A number in
-such a default is replaced only if it is the first. Beside another seed it stays, with a warning, because it may be something
+such a default is replaced only if it is the first. Beside another seed it stays, because it may be something
 else, as in `costs={"seed": 30, "fertiliser": 50}`.
 
-A parameter that the user has given a value keeps it, and `shared_seeds.py` warns of that. `null` is no value.
+A parameter that the user has given a value keeps it. `null` is no value. `shared_seeds.py` refuses the
+seeds that stay the same in this way, unless the setting `fixed_seeds` says what to do with them.
 
 The settings `seed_parameter` and `further_seeds` replace the guesses.
 """
@@ -29,9 +30,8 @@ from collections.abc import Iterator
 
 from quorumlab.sim_core.config.seeds import EXAMPLE
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
-from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Kind, warning_fields
+from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Kind
 from quorumlab.sim_core.user_models.editing import value_at
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.parameters import leaves, with_literals
@@ -100,8 +100,6 @@ class SeedGuess:
         """Whether the user's keys say what would have been guessed."""
         self._expect_valid()
         undeclared = [path for path in candidates if path not in declared]
-        self._kept: list[str] = []
-        """The undeclared candidates that keep the number in their default."""
         self.has_further_places = not named and self._add(undeclared, usual)
         """Whether a seed goes to a place that no signature declares."""
         self.is_confirmed &= not self.has_further_places
@@ -121,8 +119,7 @@ class SeedGuess:
         if self._settings.further_seeds is None:
             others = (path for path in free if path != self.first)
             further = [path for path in others if self._is_further_seed(path, usual + free)]
-            self._kept = [path for path in further if self._has_number_as_default(path)]
-            self.further += [path for path in further if path not in self._kept]
+            self.further += [path for path in further if not self._has_number_as_default(path)]
         return before != (self.first, len(self.further))
 
     def _has_number_as_default(self, path: str) -> bool:
@@ -152,7 +149,6 @@ class SeedGuess:
             "seed_type": self._settings.seed_type or self._type_of("" if is_fixed else first or ""),
             "further_seeds": further,
             "unlike_seeds": unlike,
-            **warning_fields([] if is_fixed else list(self._unseeded(further))),
         }
 
     def _ranked(self, seed_words: list[str]) -> Iterator[tuple[int, int, str]]:
@@ -194,70 +190,6 @@ class SeedGuess:
             return "int31"
         generators = self._owners.get(path, {}).get("generators", {})
         return str(generators.get(path.rpartition(".")[2], "int"))
-
-    def _unseeded(self, further: Values) -> Iterator[Doubt]:
-        """Yield a warning about parameters that look like seeds, and get none."""
-        for path, owner in self._owners.items():
-            items = owner.get("parameters", {}).get(path.rpartition(".")[2])
-            records = (
-                [each for each in items if isinstance(each, dict)]
-                if isinstance(items, list)
-                else []
-            )
-            if value_at(self._given, path) is None and any(
-                LIKE_A_SEED.fullmatch(key) and type(v) is int
-                for each in records
-                for key, v in each.items()
-            ):
-                yield Doubt(
-                    "seeds-in-list",
-                    "The seeds in the list {subject} are the same in all replicates",
-                    (path,),
-                    "In a file, write {{seed}} and {{seed_2}} there, and set "
-                    "templates=[FILE] 'further_seeds=[seed_2]'.",
-                )
-        if self._settings.seed_parameter:
-            return
-        names = {
-            path: path.rpartition(".")[2]
-            for path in self._owners
-            if path not in (self.first, *further)
-            and (
-                value_at(self._given, path) is None
-                or not LIKE_A_SEED.fullmatch(path.rpartition(".")[2])
-            )
-        }
-        fixed = [
-            path
-            for path, name in names.items()
-            if type(self._owners[path].get("parameters", {}).get(name)) is int
-            and (LIKE_A_SEED.fullmatch(name) or (not self.first and REPLICATE_NAME.fullmatch(name)))
-        ]
-        if len(fixed) == 1 and not self.first:
-            yield Doubt(
-                "constant-seed",
-                "{subject} is the same in all replicates",
-                (fixed[0],),
-                f"If it is the model's seed, set seed_parameter={fixed[0]}.",
-            )
-        elif self._kept:
-            shared = tuple(dict.fromkeys([*self._kept, *fixed]))
-            yield Doubt(
-                "seed-in-default",
-                "All replicates share the seed in {subjects}, so intervals and p-values leave out "
-                "the randomness that comes from it",
-                shared,
-                f"If that is no seed, set 'further_seeds=[{','.join(further)}]'. To give each "
-                f"replicate its own, set 'further_seeds=[{','.join([*further, *shared])}]'.",
-            )
-        elif fixed and self._settings.further_seeds is None:
-            verb = "is" if len(fixed) == 1 else "are"
-            yield Doubt(
-                "constant-further-seeds",
-                f"{{subjects}} {verb} the same in all replicates",
-                tuple(fixed),
-                f"To give each run its own, set 'further_seeds=[{','.join([*further, *fixed])}]'.",
-            )
 
     def _expect_valid(self) -> None:
         settings = self._settings

@@ -211,7 +211,12 @@ class Subject:
             first = self.first_results
             mesa_seed = likely_mesa_seed(settings, replicate, self.loaded)
             names = [own_name(name) for name in first.results]
-            found = Found(names, first.details.get("source"), mesa_seed)
+            found = Found(
+                names,
+                first.details.get("source"),
+                mesa_seed,
+                first.details.get("has_unseeded", False),
+            )
             request = self.request(number)
             steps = request["steps"]
             spelled = spelling(request, self._ask)

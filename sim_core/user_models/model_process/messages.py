@@ -31,7 +31,7 @@ Task = Literal[
     "own_way",
     "end",
     "spell",
-    "objects",
+    "seeds",
     "script",
     "measure",
     "sharing",
@@ -61,6 +61,9 @@ class Request(TypedDict, total=False):
     seeds: dict[str, tuple[str, int]]  # type and value, by parameter
     seeding: str
     is_seed_passed: bool
+    is_seed_given: bool  # by `experiment.seeds`
+    handed_seeds: list[int]  # for these two, see `calling.seed_calls`
+    kept_seeds: list[str] | None
     # Checkpoints
     saves: bool
     checkpoint_every: int | None
@@ -79,7 +82,6 @@ class Request(TypedDict, total=False):
     called: Sequence[str]  # the reporters that the task `reporters` calls
     taken: list[str]  # names that `spell` must avoid
     script: str
-    watches_seeds: bool  # see `trials.unseeded`
     order: Values  # what to `measure`, with the `launcher` of a profiler and a script's `source`
     launcher: list[str]
     source: str
@@ -114,6 +116,8 @@ class Response(TypedDict, total=False):
     empty_tables: list[str]
     mesa_seed: int | None
     draws_nothing: bool  # also in a checkpoint; see `draws`
+    own_seeds: Values  # see `calling.seed_notes`
+    has_unseeded: bool  # whether a generator without a seed has got one
     warnings: list[Any]
     opened: Values  # the files that it has used, see `opened.report`
     holds_files: bool
@@ -128,7 +132,6 @@ class Response(TypedDict, total=False):
     trial: Values
     collections: int
     means: Values
-    unseeded: Values  # the function that got no seed, by the file and line of its call
     found: Values  # by the other tasks
 
 

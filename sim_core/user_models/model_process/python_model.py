@@ -41,7 +41,6 @@ from typing import Any, NoReturn
 from . import forking
 from .calling.adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .calling.arguments import describe, docstrings_of, parameters_of
-from .calling.contents import integers_in
 from .calling.facts import facts_of
 from .calling.intervention import Intervention
 from .calling.loading import (
@@ -57,6 +56,7 @@ from .calling.loading import (
 )
 from .calling.recorded_defaults import without_computed
 from .calling.reporters import BadReporter, Reporters
+from .calling.seed_notes import NOTES
 from .calling.seeds import Seeds, with_seeds
 from .calling.source import names_used_as_seeds, syntax_trees, words_in
 from .calling.stepping import Stepper
@@ -120,9 +120,11 @@ class PythonModel:
         if not self.module_name:
             self.module_name = locate(self.location)
             self.import_root = sys.path[0]
+            self.seeds.calls.package = self.module_name.rpartition(".")[0] or self.module_name
             self.before_import(self.location)
             note_modules(len(sys.modules))  # this may be a fork now, which has its own position
-        return load(self.location, self.module_name)
+        with NOTES.importing():
+            return load(self.location, self.module_name)
 
     def describe(self) -> Description:
         """Import the model, and return the facts from which quorumlab chooses its binding.
@@ -136,7 +138,8 @@ class PythonModel:
         self._was_described = True
         own = own_modules(self.module_name)
         used = self.seeds.used()
-        has_state = bool(watch.makers & own.keys()) or watch.has_open_files()
+        has_own_seeds = bool(NOTES.seeds)
+        has_state = bool(watch.makers & own.keys()) or has_own_seeds or watch.has_open_files()
         factory, method = named_in(self.module, self.name)
         try:
             facts = facts_of(factory, method, self.name)
@@ -156,7 +159,13 @@ class PythonModel:
             facts["signatures"] = without_computed(facts["signatures"], factory, own.values())
         return {
             **facts,
-            "known": {"app": app, "used": used, "own": list(own), "is_shared": is_shared},
+            "known": {
+                "app": app,
+                "used": used,
+                "own": list(own),
+                "is_shared": is_shared,
+                "has_own_seeds": has_own_seeds,
+            },
             "obstacle_to_fork": obstacle,
             "starts_slowly": bool(obstacle) or not is_shared or "numba" in sys.modules,
             "wrapper": self._place_of_wrapper(),
@@ -208,7 +217,8 @@ class PythonModel:
         self.seeds.start(request)
         known = request["known"]
         key = (request["binding"]["kind"], request["binding"]["method"])
-        may_share = known["is_shared"] or request["isolation"] == "none"
+        is_unisolated = request["isolation"] == "none" and not known["has_own_seeds"]
+        may_share = known["is_shared"] or is_unisolated
         if self.module is not None and may_share and not request["has_edits"]:
             return self._adapter(key)
         os.chdir(self.folder)
@@ -236,9 +246,6 @@ class PythonModel:
         adapter.passed.clear()
         if task == "spell":
             yield {"done": True, "found": self._spell(adapter, request)}
-            return
-        if task == "objects":
-            yield {"done": True, "found": _integers_in_objects(request)}
             return
         given = with_seeds(request["parameters"], request["seeds"])
         try:
@@ -341,9 +348,7 @@ class PythonModel:
             if reporters:
                 raise reporters.without_number(report)
             raise self._no_number(started, adapter)
-        for warning in self.seeds.warnings():
-            report.warn(warning)
-        yield {**report.done(metrics), **end, "mesa_seed": self.seeds.of_mesa}
+        yield {**report.done(metrics), **end, **self.seeds.at_end()}
 
     def _start(
         self, adapter: Function, given: Values, request: Request
@@ -438,6 +443,7 @@ class PythonModel:
             "folders": list(dict.fromkeys(os.path.relpath(each, self.folder) for each in folders)),
             "location": os.path.relpath(self.location, self.folder) if is_file else self.location,
             "drawn_at_import": self.seeds.drawn_at_import,
+            "package": self.seeds.calls.package,
         }
 
     def _find(self, place: str) -> Any:
@@ -515,13 +521,3 @@ def _results_of_call(
 def _has_no_number(value: Any) -> bool:
     report = Report()
     return report.are_texts(report.flatten(value, has_series=True))
-
-
-def _integers_in_objects(request: Request) -> Values:
-    """Return the integers in the arguments that are made of a string, by their dotted places."""
-    found = {}
-    for name, make in request["classes"].items():
-        label = request["parameters"].get(name)
-        if isinstance(label, str):
-            found.update(integers_in(make(label), name))
-    return found

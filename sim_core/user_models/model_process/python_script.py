@@ -143,9 +143,7 @@ class PythonScript:
         if request["task"] == "short_run":
             yield {"done": True, "found": dict.fromkeys(metrics)}
             return
-        for warning in self.seeds.warnings():
-            report.warn(warning)
-        yield report.done(metrics) | end | {"source": source, "mesa_seed": self.seeds.of_mesa}
+        yield report.done(metrics) | end | {"source": source} | self.seeds.at_end()
 
     def _reporters(self, request: Request) -> Reporters:
         recorded = request.get("recorded", {})

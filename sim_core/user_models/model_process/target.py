@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -94,9 +94,7 @@ class Target:
     def execute(self, request: Request) -> Iterator[Response]:
         """Yield the responses to a request, as its binding says."""
         if request["task"] == "script":
-            return run_script(
-                request["script"], self.folder, watches_seeds="watches_seeds" in request
-            )
+            return run_script(request["script"], self.folder)
         if request["task"] == "measure":
             from .probe.launch import measure  # it imports `threading`, which slows every fork
 
@@ -104,6 +102,11 @@ class Target:
         if self.python is not None and self.is_python(request):
             if request.get("is_protected"):
                 protect_shared_files()
+            if request["task"] == "seeds":
+                from .trials.seeds import first_seeds  # only this task needs it
+
+                run = partial(self.python.execute, request | {"task": None})
+                return iter([Response(done=True, found=first_seeds(run))])
             responses = self.python.execute(request)
             if self._draws and request["task"] is None:
                 return self._draws.judged(request, responses)

@@ -6,7 +6,8 @@ quorumlab gets what the model gives by hand. Benchmarks and `replay --pdb` run v
 
 The script does not import `model_process/`, although that would save most of this package. It would
 then share every fault of the model's process, and could check nothing. Only the readers of printed text
-and of files are copied from there, because a second reader would disagree on odd output.
+and of files are copied from there, because a second reader would disagree on odd output. So is
+the code that varies fixed seeds and seeds the generators without one, if the run needs it.
 
 1. `writer.py` gets the run's request, and lets the model's process spell the arguments as source.
 2. `main_function.py` writes the lines of `main()` for the kind of model. It shows an example.

@@ -32,6 +32,7 @@ from quorumlab.sim_core.user_models.model_process.calling import (
     intervention,
     named_modules,
     reporters,
+    seed_calls,
 )
 from quorumlab.sim_core.user_models.model_process.reading import (
     cell_rules,
@@ -56,6 +57,7 @@ VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "
 MODULES = (
     starting,
     seeding,
+    seed_calls,
     editing,
     agents,
     reading,

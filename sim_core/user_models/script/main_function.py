@@ -30,6 +30,7 @@ from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.arguments import EMPTY, converted
 from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
+from quorumlab.sim_core.user_models.model_process.calling.seed_calls import WATCHED
 from quorumlab.sim_core.user_models.model_process.calling.seeds import PLAIN
 from quorumlab.sim_core.user_models.model_process.commands import command_of
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
@@ -66,6 +67,8 @@ class Found:
     """Where a call's results were, unless it returned them: `printed`, `held`, or `any` if unknown."""
     mesa_seed: int | None = None
     """The seed that quorumlab gave to the first Mesa model that had none."""
+    has_unseeded: bool = True
+    """Whether the model may make a generator without a seed."""
 
 
 @dataclass(frozen=True)
@@ -92,6 +95,7 @@ class MainFunction:
         if reporters or self.request.get("intervention", {}).get("apply"):
             yield "start_folder = os.getcwd()"  # the model may leave it before these are loaded
         if binding_of(self.settings).is_python:
+            yield from self._watch_seeds()
             yield from self._load_and_seed()
             yield from self._seed_mesa()
         elif self.settings.python:
@@ -110,6 +114,18 @@ class MainFunction:
             yield f"reporters = reporters_in({file!r}, start_folder)"
         if file and parameters:
             yield f"reporters = with_parameters(reporters, {parameters})"
+
+    def _watch_seeds(self) -> Lines:
+        """Yield the lines that vary fixed seeds, and that seed the generators which get no seed."""
+        request = self.request
+        if request["kept_seeds"] is None and not self.found.has_unseeded:
+            return
+        for name in (name for name in self._derived_seeds() if name in WATCHED):
+            yield f"seed_calls().watch(importlib.import_module({name!r}))"
+        if self.spelled:
+            yield f"seed_calls().package = {self.spelled['package']!r}"
+        values = request["seed"], request["handed_seeds"], request["kept_seeds"]
+        yield call_text("seed_calls().start", *map(repr, values))
 
     def _load_and_seed(self) -> Lines:
         """Yield the lines that import the model and seed the global generators."""

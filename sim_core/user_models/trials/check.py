@@ -11,21 +11,19 @@ is simply started again.
    that was as short, or if the steps lack a metric and the run took at most a minute.
 3. `sim_core/runs/same_run.py` compares the numbers, without a tolerance.
 4. A run with `collect.reporters` is also repeated with and without them (`reporters.py`).
-5. If the numbers differ, the script runs once more, to name the lines that make a generator without a seed
-   (`model_process/trials/unseeded.py`).
 
 There are three verdicts. The run is `reproducible`, or it is not and gets a warning such as "Two runs
-with the same seed differ in wait (0.5 and 51.53)". Or the seed is *unchecked*, with a warning too,
-because the script failed or the repeated steps had no value of some metric. No verdict fails the run.
+with the same seed differ in wait (0.5 and 51.53)". Its replicates are still independent, so that is no
+reason to fail it. Or the seed is *unchecked*, with a note, because the script failed or the repeated steps
+had no value of some metric.
 
 The check takes a short run, because repeating the longest one can double an experiment's time.
 `tasks/execution/schedule.py` chooses that run, and `ExternalRun._new_check` (`run.py`) starts the check
-unless `check_seed=false`.
+unless `check_seed=false`, or the run has appended to a file outside its private copy.
 """
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Callable, Collection, Generator
 from contextlib import closing
@@ -53,7 +51,6 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.steps import one_by_one
 from quorumlab.sim_core.user_models.trials.reporters import effects_of_reporters
 
-LOG = logging.getLogger("quorumlab.experiment")
 Differences = dict[str, tuple[Any, Any]]
 Ask = Callable[[Request], Generator[Response]]
 REPEATED_SECONDS = 5.0
@@ -64,6 +61,10 @@ UNCHECKED = Doubt(
     "seed-unchecked",
     "The seed is unchecked, because the part of a run that was repeated has no value of {subjects}",
     advice="To repeat a whole run: quorumlab replay RUN",
+)
+OTHER_CAUSES = (
+    "quorumlab seeds the generators of `random` and NumPy, so look for code that reads the clock, a loop "
+    "over a set of objects, threads or processes, or another source of random numbers."
 )
 
 STEP = "the step"
@@ -99,18 +100,17 @@ class Check:
         self.steps += ({STEP: each["step"], **each["metrics"]} for each in one_by_one([response]))
         self._is_whole = time.monotonic() < self._began + REPEATED_SECONDS
 
-    def verdict(self, done: Response, ask: Ask, *, may_run_more: bool) -> Details:
+    def verdict(self, done: Response, ask: Ask) -> Details:
         """Return the run's details about the check, given its last response."""
         seconds = time.monotonic() - self._began
         if seconds <= WHOLE_SECONDS and not self._is_resumed:
             self._is_whole |= not _defined(done["metrics"]) <= _defined(*self.steps)
-        may_search = may_run_more and (seconds <= WHOLE_SECONDS or bool(self.steps))
-        details = self._by_script(done, ask, may_search=may_search)
+        details = self._by_script(done, ask)
         details["seed_advice"] = seed_advice(self._binding)
         has_seed = self._binding.seed_parameter or self._binding.further_seeds
         if self._binding.kind == "command" and not has_seed:
             details["gets_no_seed"] = True
-        may_compare = may_run_more and details.get("reproducible") is not False
+        may_compare = details.get("reproducible") is not False
         if self._settings.collect.reporters is not None and may_compare:
             warnings = [each.to_json() for each in self._by_reporters(ask, seconds)]
             details["warnings"] = [*details.get("warnings", ()), *warnings]
@@ -125,7 +125,7 @@ class Check:
             return []  # reporters come after a call, and so cannot affect its course
         return effects_of_reporters(request, ask)
 
-    def _by_script(self, done: Response, ask: Ask, *, may_search: bool) -> Details:
+    def _by_script(self, done: Response, ask: Ask) -> Details:
         has_only_categories = not done["metrics"] and bool(done.get("categories"))
         try:
             if has_only_categories:
@@ -145,8 +145,7 @@ class Check:
             return {"warnings": [replace(UNCHECKED, subjects=names).to_json()]}
         if not differences:
             return {"reproducible": True}
-        may_search &= self._binding.is_python and not has_only_categories
-        advice = _advice(self._binding, self._unseeded(done, ask) if may_search else {})
+        advice = OTHER_CAUSES if self._binding.is_python else seed_advice(self._binding)
         if self._binding.is_python and not self._loaded.isolation.has_forks:
             advice += " If a library may remember earlier runs, set isolation=process fresh=true."
         doubt = Doubt(
@@ -156,17 +155,6 @@ class Check:
             f"{advice} To repeat one by hand: quorumlab replay RUN --script",
         )
         return {"reproducible": False, "warnings": [doubt.to_json()]}
-
-    def _unseeded(self, done: Response, ask: Ask) -> Values:
-        """Return the functions that the model calls without a seed, by the file and line of the call."""
-        found = Values()
-        try:
-            with closing(ask(self._request(done, ask) | {"watches_seeds": True})) as responses:
-                for response in responses:
-                    found |= response.get("unseeded", {})
-        except (ModelFailed, RunTimeout) as error:  # the warning is given all the same
-            LOG.info("the search for generators without a seed has ended early: %s", error)
-        return found
 
     def _other_categories(self, done: Response, ask: Ask) -> Differences:
         """Repeat the run itself, since its script prints only numbers. Return the categories that differ."""
@@ -197,7 +185,12 @@ class Check:
             steps == OPEN
         ):  # the script reports some of its steps, so it needs to know about how many
             steps = done.get("length", done.get("step", 0)) + 1
-        found = Found(list(done["metrics"]), done.get("source"), done.get("mesa_seed"))
+        found = Found(
+            list(done["metrics"]),
+            done.get("source"),
+            done.get("mesa_seed"),
+            done.get("has_unseeded", False),
+        )
         script = script_of(settings, self._replicate, loaded, found, ask, steps=steps)
         return request | {"task": "script", "script": script}
 
@@ -242,35 +235,6 @@ def _defined(*readings: Values) -> set[str]:
 
 def _means(done: Response) -> Values:
     return {name: mean_of(values) for name, values in done["series"].items() if len(values) > 1}
-
-
-def _advice(binding: Binding, unseeded: Values) -> str:
-    """Return what to do if two runs with the same seed differ."""
-    if not binding.is_python:
-        return seed_advice(binding)
-    seed = "a constant SEED" if binding.kind == "script" else "a parameter `seed` of the model"
-    seed = f"`{binding.seed_parameter}`" if binding.seed_parameter else seed
-    if unseeded:
-        calls = [f"{place} calls {name}() without a seed" for place, name in unseeded.items()]
-        remedies = []
-        if any(name.endswith(".seed") for name in unseeded.values()):
-            remedies.append(
-                "Remove that call of seed(), since quorumlab seeds the global generators."
-            )
-        if not all(name.endswith(".seed") for name in unseeded.values()):
-            remedies.append(f"Pass {seed} to the generator.")
-            if not binding.seed_parameter:
-                remedies.append(
-                    "If a parameter is meant for that already, set seed_parameter=NAME."
-                )
-        return f"{listed(calls[:SHOWN])}, which takes one from the operating system. {' '.join(remedies)}"
-    if binding.seed_parameter:
-        return seed_advice(binding)
-    return (
-        f"Look for a generator that is made without a seed, and pass {seed} to it. If a parameter is "
-        "meant for that already, set seed_parameter=NAME. Other causes are code that reads the clock, "
-        "and a loop over a set of objects."
-    )
 
 
 def seed_advice(binding: Binding) -> str:

@@ -15,10 +15,10 @@ from tests.support.commands.projects import command, shared_project
 MODELS = """
 import random
 
-def luck(a=1, note="", seed=0, base_seed=5):
+def luck(a=1, note="", seed=0, other=5):
     if a < 0:
         raise ValueError(f"got {seed}.")
-    return {"y": [0, a * random.Random(seed).random()], "other": base_seed}
+    return {"y": [0, a * random.Random(seed).random()], "other": other}
 
 def unseeded():
     return {"y": random.random()}

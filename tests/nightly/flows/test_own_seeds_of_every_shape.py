@@ -13,7 +13,7 @@ import quorumlab
 from quorumlab.flows.deployed.model_form import model_form
 from tests.integration.flows.conftest import _environment, prefect_here  # noqa: F401
 from tests.support.commands.inline import call
-from tests.support.commands.projects import ran, write
+from tests.support.commands.projects import attempt, ran, write
 
 SEEDS = [42, 0, 2**32 - 1]
 GIVEN = f"experiment.seeds={SEEDS}", "experiment.replicates=3"
@@ -66,10 +66,12 @@ def test_run_and_its_plain_script_equal_the_model_by_hand(shape):
     assert str(BY_HAND[2])[:6] in subprocess.check_output([sys.executable, "plain.py"], text=True)
 
 
-def test_two_generators_with_one_stream_get_a_warning_whose_advice_helps():
+def test_two_generators_with_one_stream_fail_with_advice_that_helps():
     both = "self.random.random() - random.random()"
     write({"m.py": IMPORTS + MESA.format("", "", both)})
-    assert "not independent: random, Mesa's" in ran("--model", "m.py:M", *GIVEN).said
+    failed = attempt("--model", "m.py:M", *GIVEN, STEPS)
+    assert failed.code == 1
+    assert "random and Mesa's model.random have drawn the same numbers" in failed.out + failed.err
     write({"m.py": IMPORTS + MESA.format("seed=None", "seed=seed", both)})
     assert ran("--model", "m.py:M", *GIVEN, STEPS).warnings == []
 

@@ -1,18 +1,18 @@
-"""Generated models whose seed lies deep in their settings. It must vary, or a warning must say that it does not.
+"""Generated models whose seed lies deep in their settings. It must vary, or be refused with a way on.
 
 The model returns the seed that it has got, and a little noise of its own, so its replicates always differ.
 """
 
 import json
 import random
-import re
-import shlex
 from contextlib import chdir
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.support.commands.projects import ran
+from tests.support.commands.projects import attempt, ran
 from tests.support.model_oracle.cases import seed_of
+from tests.support.model_oracle.fixed_seeds import REFUSAL, varied
 from tests.support.model_oracle.judging import Difference
 
 ONE_IN = 5
@@ -104,29 +104,29 @@ class Nested(NamedTuple):
 
 
 def differences(seed, folder):
-    """Yield how a seed's model is seeded wrongly, or lacks its warning."""
+    """Yield how a seed's model is seeded wrongly, or is not refused."""
     case = Nested.of(seed)
     folder.mkdir(parents=True)
     with chdir(folder):
         Path("model.py").write_text(case.source)
         words = ["--model", "model.py:simulate", f"experiment.replicates={case.replicates}"]
-        done = ran(*words, *case.write(case.value))
-        yield from _judge(case, case.value, done)
-        advice = re.search(r"its own, set (.*)\.$", "\n".join(done.warnings), re.MULTILINE)
-        if advice and case.origin == "points":  # a point's own value comes after the command's
-            yield from _judge(case, None, ran(*words, *case.write(None)))
-        elif advice:
-            yield from _judge(case, None, ran(*words, *case.write(3), *shlex.split(advice[1])))
+        words += case.write(case.value)
+        if not isinstance(case.value, int):
+            yield from _judge(case, ran(*words), lambda own: own)
+            return
+        if case.replicates == 1:
+            yield from _judge(case, ran(*words), lambda _: case.value)
+            return
+        refused = attempt(*words)
+        if refused.code != 2 or f"{REFUSAL} {case.key}," not in refused.err:
+            yield Difference("shared seed is not refused", f"{case}: {refused.out + refused.err}")
+        yield from _judge(case, ran(*words, "fixed_seeds=keep"), lambda _: case.value)
+        yield from _judge(case, ran(*words, "fixed_seeds=vary"), partial(varied, case.value))
 
 
-def _judge(case, value, done):
-    is_set = isinstance(value, int)
-    expected = [value if is_set else seed_of(1, run["replicate"]) for run in done.runs]
+def _judge(case, done, of_seed):
+    expected = [of_seed(seed_of(1, run["replicate"])) for run in done.runs]
     if done.values("got") != expected:
         yield Difference("other nested seed", f"{case}: {done.values('got')}, not {expected}")
-    warnings = [each for each in done.warnings if "seed" in each.lower()]
-    if is_set and case.replicates > 1:
-        if not any(case.key in each for each in warnings):
-            yield Difference("shared seed is not named", f"{case}: {done.warnings}")
-    elif warnings:
+    if warnings := [each for each in done.warnings if "seed" in each.lower()]:
         yield Difference("needless warning about a seed", f"{case}: {warnings}")

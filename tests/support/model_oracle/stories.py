@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from tests.support.commands.inline import own_environment
 from tests.support.model_oracle import (
+    fixed_seeds,
     guarded,
     interventions,
     judging,
@@ -32,7 +33,7 @@ from tests.support.model_oracle.sharing import in_one_batch
 from tests.support.model_oracle.sources import sources
 from tests.support.model_oracle.through_quorumlab import ISOLATION, Commands
 
-PARTS = ("stories", "interventions", "seeds", "views", "leftovers", "variables")
+PARTS = ("stories", "interventions", "seeds", "fixed", "views", "leftovers", "variables")
 """Without the stories, the others are drawn for every seed."""
 MAX_SHOWN = 2
 """Differences that are shown for each rule."""
@@ -72,7 +73,11 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
             if "stories" in parts and seed % guarded.ONE_IN == 1:
                 differences += guarded.differences(seed, folder / "guarded" / "project")
             others = ("seeds", nested_seeds, 3), ("views", views, 4), ("leftovers", leftovers, 0)
-            for part, drawn, remainder in (*others, ("variables", variables, 1)):
+            for part, drawn, remainder in (
+                *others,
+                ("variables", variables, 1),
+                ("fixed", fixed_seeds, 2),
+            ):
                 if part in parts and (seed % drawn.ONE_IN == remainder or "stories" not in parts):
                     differences += drawn.differences(seed, folder / part / "project")
         except Exception:  # noqa: BLE001 - the other seeds are still to be tried

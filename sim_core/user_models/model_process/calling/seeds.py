@@ -18,12 +18,11 @@ Whether a function builds a Mesa model is known only when it does so. The global
 therefore start as the holder, and pass the seed on to a Mesa model only if nothing has drawn from
 them yet. A library that is imported during the run is seeded right after its import.
 
-With *shared* seeding, all generators do get the run's seed, and a warning says if the model draws
-from twins. That is for runs from before 0.3.0, and for a seed of `experiment.seeds` that no
-parameter takes.
+With *shared* seeding, all generators do get the run's seed. That is for a seed of `experiment.seeds`
+that no parameter takes, and such a run fails if it draws from twins. It is also for the replay of a run
+from before 0.3.0, which does not fail, because it only shows what was stored.
 
-A generator that the model makes without a seed, as with `default_rng()`, stays unseeded. If
-quorumlab seeded it, the author could not repeat the run without quorumlab.
+The generators that the model seeds itself, or makes without a seed, are the matter of `seed_calls.py`.
 """
 
 from __future__ import annotations
@@ -38,11 +37,13 @@ from typing import Any
 
 from ..generators import GENERATORS, derived_seed, is_loaded, state_of
 from ..hooks import when_imported
-from ..messages import Request
+from ..messages import Request, Response
 from ..nested import with_values
-from ..protocol import Values, doubt
+from ..protocol import Unusable, Values
 from ..reading.mesa_names import expect_model_in_its_module
 from .arguments import Make, make_object
+from .seed_calls import WATCHED, seed_calls
+from .seed_notes import NOTES
 
 PLAIN = ("random", "numpy.random")
 """The generators that get the run's seed if the model does not."""
@@ -87,6 +88,11 @@ class Seeds:
         self.drawn_at_import: list[str] = []
         self.of_mesa: int | None = None
         """The seed for the run's first Mesa model, if any of its Mesa models had none."""
+        self._is_given = False
+        self.calls = seed_calls()
+        self.calls.note = NOTES.note
+        for name in WATCHED:
+            when_imported(name, self.calls.watch)
         for name in GENERATORS:
             when_imported(name, self._add)
         when_imported("mesa.model", self._seed_mesa)
@@ -106,6 +112,9 @@ class Seeds:
         self.of_mesa = None
         self._shared_states = {}
         self._mesa_random = None
+        self._is_given = request.get("is_seed_given", False)
+        NOTES.seeds = {}
+        self.calls.start(self._seed, request.get("handed_seeds", ()), request.get("kept_seeds"))
         self._seed_globals()
 
     def forget_unloaded(self) -> None:
@@ -117,17 +126,32 @@ class Seeds:
         states = {name: state_of(name) for name in self._states}
         return {name: state for name, state in states.items() if state != self._states[name]}
 
-    def warnings(self) -> list[Values]:
-        """Warn of generators from which the run has drawn the same stream, since they share a seed."""
-        if not self._is_shared:
-            return []
+    def at_end(self) -> Response:
+        """Return what the last response of a run says about its seeds.
+
+        Raises:
+            Unusable: the run has drawn the same stream from two generators.
+        """
+        if self._is_shared and self._is_given:
+            self._expect_no_twins()
+        return {
+            "mesa_seed": self.of_mesa,
+            "own_seeds": NOTES.seeds,
+            "has_unseeded": bool(self.calls.n_unseeded),
+        }
+
+    def _expect_no_twins(self) -> None:
         drawn = {name for name, state in self._shared_states.items() if state_of(name) != state}
         if self._mesa_random and self._mesa_random.getstate() != self._first_state():
             drawn.add(MESA)
-        text = "The model draws from generators that got the same seed, and so are not independent: {subjects}"
-        advice = "Draw from one of them only, or give the model a parameter `seed`."
-        groups = ([name for name in twins if name in drawn] for twins in TWINS)
-        return [doubt("same-stream", text, names, advice) for names in groups if len(names) > 1]
+        for twins in TWINS:
+            names = [name for name in twins if name in drawn]
+            if len(names) > 1:
+                raise Unusable(
+                    f"{' and '.join(names)} have drawn the same numbers, because experiment.seeds "
+                    "gives them the same seed. Set experiment.replicates in place of "
+                    "experiment.seeds, or give the model a parameter `seed`"
+                )
 
     def after_import(self, used: dict[str, str]) -> None:
         """Seed the generators again, except those that the import has drawn from with this seed.

@@ -43,6 +43,7 @@ from typing import IO, Any
 from .. import opened
 from ..calling.intervention import Intervention, function_in
 from ..calling.loading import own_modules
+from ..calling.seed_notes import restore_calls, saved_calls
 from ..calling.stepping import Stepper
 from ..forking import output_of_fork
 from ..generators import generator_states, set_generator_states, state_of
@@ -284,6 +285,7 @@ def _state(stepper: Stepper, own: set[str]) -> Values:
     else:
         state = {STEPPER: vars(stepper), "variables": global_state.variables(own)}
     state["generators"] = generator_states()
+    state["seed_calls"] = saved_calls()
     state["written"] = dict(opened.written)
     state["changes"] = written.saved_changes(state_file.MAX_BYTES)
     return state
@@ -362,6 +364,8 @@ def _restore(stepper: Stepper, state: Values) -> None:
             collector.__dict__.update(state.get("collected", {}).get(name, {}))
     global_state.set_variables(state.get("variables", {}))
     set_generator_states(state["generators"])
+    if "seed_calls" in state:
+        restore_calls(state["seed_calls"])
 
 
 def _cause(stepper: Stepper, state: Values, module: str) -> str:

@@ -9,6 +9,6 @@ Each is a `task` of a request, and none is stored as a result:
 - `own_way` runs a stepped class by its own `run()`, so that quorumlab can compare the numbers.
 - `intervention` checks that an intervention fits the model, before any run simulates a warm-up.
 - `reporters` runs a model with some of its reporters, to see whether they change it.
-- `by_hand` executes the plain script of a run, which must give the same numbers as the run. If it
-  does not, `unseeded` executes it again, and names the calls that take no seed.
+- `by_hand` executes the plain script of a run, which must give the same numbers as the run.
+- `seeds` begins a run, to see which seeds the model's code gives to generators.
 """

@@ -22,11 +22,11 @@ if TYPE_CHECKING:
 POLL_SECONDS = 0.1
 PIPE_BYTES = 2**20
 """No pipe holds more, so one read gets all that an ended process has left."""
-LINE = re.compile(rb"^(?:after step (\d+)|(means of series|end|without a seed)): (\{.*\})$")
+LINE = re.compile(rb"^(?:after step (\d+)|(means of series|end)): (\{.*\})$")
 
 
-def run_script(text: str, folder: Path, *, watches_seeds: bool = False) -> Iterator[Response]:
-    """Yield the script's steps, and then its numbers. For `watches_seeds`, see `unseeded.py`.
+def run_script(text: str, folder: Path) -> Iterator[Response]:
+    """Yield the script's steps, and then its numbers.
 
     Raises:
         Unusable: it has failed.
@@ -37,8 +37,6 @@ def run_script(text: str, folder: Path, *, watches_seeds: bool = False) -> Itera
     file = Path(top, "__pycache__", "repeat_run.py")
     file.write_text(text, "utf-8")
     command = [sys.executable, str(file)]
-    if watches_seeds:
-        command = [sys.executable, str(Path(__file__).with_name("unseeded.py")), str(file), top]
     pipe = subprocess.PIPE
     last: Response = {}
     extras: Values = {}
@@ -47,8 +45,6 @@ def run_script(text: str, folder: Path, *, watches_seeds: bool = False) -> Itera
             found = LINE.match(line.removesuffix(b"\r"))
             if found and found[1]:
                 yield {"step": int(found[1]), "metrics": json.loads(found[3])}
-            elif found and found[2] == b"without a seed":
-                yield {"unseeded": json.loads(found[3])}
             elif found:
                 extras[found[2].decode()] = json.loads(found[3])
             elif "end" in extras and not last and line.startswith(b"{"):

@@ -48,7 +48,7 @@ def inside(scenario: Scenario): return random.Random(scenario.seed).random()
 def in_dict(config={"seed": 1}): return random.Random(config["seed"]).random()
 def generator(rng=None): return (rng or random.Random()).random()
 def annotated(source: random.Random): return source.random()
-def unseeded(): return random.Random().random()
+def unseeded(): return random.SystemRandom().random()
 def lazy():
     import numpy
     return numpy.random.random()

@@ -1,19 +1,20 @@
-"""A seed among the parameters varies, or a warning says that replicates share it. The advice is followed."""
+"""A seed among the parameters varies, or is refused if replicates would share it. The advice is followed."""
 
 import importlib
-import re
-import shlex
+import random
 import sys
 
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.commands.projects import attempt, ran, write
 from tests.support.model_oracle import nested_seeds
+from tests.support.model_oracle.fixed_seeds import varied
 from tests.support.own_models.without_ledger import SEEDS
 
 MODELS = """
-import dataclasses, random
+import dataclasses, json, random
 
 def nested(settings, size=1):
     return {"got": settings["seed"], "noise": random.random()}
@@ -55,10 +56,14 @@ def spread(num_seed=5, n_seed=2, number_of_seed=1, seed=0):
     return {"got": num_seed, "own": seed}
 
 def of_object(config):
-    return {"got": config.seed, "noise": random.random()}
+    return {"got": random.Random(config.seed).random(), "noise": random.random()}
 
-def wrapped(config, seed=0):
-    return of_object(dataclasses.replace(config, seed=seed))
+def landscape(land_seed=7, rain_seed=8):
+    return {"land": random.Random(land_seed).random(), "rain": random.Random(rain_seed).random()}
+
+def from_file():
+    with open("settings.json") as file:
+        return {"got": json.load(file)["layout_seed"]}
 """
 NESTED = ("--model", "seeded.py:nested")
 QUICK = ("tracking=off", "validation=off", "output.plots=false", "executor=inline")
@@ -91,45 +96,56 @@ def seeded(tmp_path, monkeypatch):
         ("echo got: {random_seed}", "parameters.random_seed=3"),
     ],
 )
-def test_value_stays_with_a_warning_whose_advice_varies_it(model, setting):
-    done = ran("--model", model, setting)
-    assert done.values("got") == [3, 3]
-    (warning,) = [each for each in done.warnings if SHARED in each]
-    advice = shlex.split(re.search(r"its own, set (.*)\.$", warning)[1])
-    kept = [] if advice[0].partition("=")[0] == setting.partition("=")[0] else [setting]
-    varied = ran("--model", model, *kept, *advice)
-    assert len(set(varied.values("got")) - {3}) == 2
-    assert varied.warnings == []
+def test_value_is_refused_and_can_be_varied(model, setting):
+    refused = attempt("--model", model, setting)
+    assert (refused.code, f"{SHARED} parameters." in refused.err) == (2, True)
+    done = ran("--model", model, setting, "fixed_seeds=vary")
+    seeds = [run["model_seed"] for run in done.runs]
+    assert (done.values("got"), done.warnings) == ([varied(3, seed) for seed in seeds], [])
+
+
+def test_one_parameter_stays_and_reaches_its_generator_unchanged():
+    words = ("--model", "seeded.py:landscape")
+    assert f"{SHARED} parameters.land_seed, parameters.rain_seed, so" in attempt(*words).err
+    done = ran(*words, "fixed_seeds=[parameters.land_seed]")
+    assert done.values("land") == 2 * [random.Random(7).random()]
+    assert done.values("rain") == [random.Random(varied(8, seed)).random() for seed in SEEDS]
+    assert done.warnings == []
+
+
+def test_seed_in_a_parameter_file_is_varied():
+    write({"settings.json": '{"seed": 1, "layout_seed": 3}'})
+    words = ("--model", "seeded.py:from_file", "parameter_file=settings.json")
+    assert f"{SHARED} parameters.layout_seed" in attempt(*words).err
+    done = ran(*words, "fixed_seeds=vary")
+    assert done.values("got") == [varied(3, seed % 2**31) for seed in SEEDS]
+    assert done.warnings == []
 
 
 @pytest.mark.parametrize("model", ["seeded.py:Farm", "seeded.py:unbounded"])
-def test_number_in_a_default_stays_beside_another_seed_and_both_remedies_work(model):
+def test_number_in_a_default_that_seeds_nothing_stays(model):
     done = ran("--model", model)
-    assert (done.values("got"), done.values("own")) == ([30, 30], list(SEEDS))
-    (warning,) = done.warnings
-    assert f"{SHARED} costs." in warning
-    keep, vary = re.findall(r"set '(.*?)'", warning)
-    kept = ran("--model", model, keep)
-    assert (kept.values("got"), kept.warnings) == ([30, 30], [])
-    assert "(2 reused)" in kept.said
-    varied = ran("--model", model, vary)
-    assert len(set(varied.values("got")) - {30}) == 2
-    assert (varied.values("other"), varied.warnings) == ([50, 50], [])
+    assert (done.values("got"), done.values("own"), done.warnings) == ([30, 30], list(SEEDS), [])
 
 
 def test_count_is_no_seed():
     assert ran("--model", "seeded.py:spread", "parameters.num_seed=6").warnings == []
 
 
-def test_warning_depends_on_the_experiment_and_not_on_who_made_the_runs():
+def test_refusal_depends_on_the_experiment_and_not_on_who_made_the_runs():
     words = (*NESTED, "parameters.settings.seed=3")
-    assert SHARED in attempt(*words, "--dry-run").out
-    assert SHARED in ran(*words).said
-    again = ran(*words, name="again")
-    assert "(2 reused)" in again.said
-    assert SHARED in again.said
-    assert any(SHARED in each for each in quorumlab.load("again").warnings)
     assert ran(*words, "experiment.replicates=1").warnings == []
+    assert SHARED in attempt(*words, "--dry-run").err
+    assert SHARED in attempt(*words).err
+
+
+def test_sampled_points_do_not_all_get_one_seed():
+    factors = "design.factors={parameters.size: {low: 1, high: 9}}"
+    words = (*NESTED, "design=random", "design.samples=3", factors, "parameters.settings.seed=null")
+    refused = attempt(*words, "experiment.replicates=1")
+    assert (refused.code, "set design.seed_per_point=true" in refused.err) == (2, True)
+    done = ran(*words, "experiment.replicates=1", "design.seed_per_point=true")
+    assert len(set(done.values("got"))) == 3
 
 
 @pytest.mark.parametrize(
@@ -137,18 +153,23 @@ def test_warning_depends_on_the_experiment_and_not_on_who_made_the_runs():
     [
         ("-m", *NESTED, "parameters.settings.seed=3,4", "parameters.size=1,2"),
         (*NESTED, "parameters.settings.seed=3", "seed_parameter=settings.seed"),
-        ("--model", "seeded.py:second", "parameters.settings.seed=3", "further_seeds=[]"),
+        (
+            "-m",
+            "--model",
+            "seeded.py:landscape",
+            "parameters.land_seed=3,4",
+            "seed_parameter=rain_seed",
+        ),
         ("--model", "seeded.py:share", "parameters.seed=1"),
     ],
 )
-def test_no_warning_about_a_seed_that_is_swept_or_declared_or_no_seed(words):
+def test_no_refusal_of_a_seed_that_is_swept_or_declared_or_no_seed(words):
     assert SHARED not in ran(*words).said
 
 
-@pytest.mark.parametrize("base", ["3", "null"])
-def test_drawn_seed_reaches_the_model(base):
+def test_drawn_seed_reaches_the_model():
     factor = "uncertainty.factors={parameters.settings.seed: {low: 10, high: 999, integer: true}}"
-    done = ran(*NESTED, f"parameters.settings.seed={base}", factor)
+    done = ran(*NESTED, factor)
     assert all(10 <= seed <= 999 for seed in done.values("got"))
     assert SHARED not in done.said
 
@@ -156,26 +177,30 @@ def test_drawn_seed_reaches_the_model(base):
 def test_points_with_a_seed_each_are_no_sweep_of_seeds():
     a = "+points.a=['parameters.settings.seed=3']"
     b = "+points.b=['parameters.settings.seed=4','parameters.size=2']"
-    assert SHARED in ran(*NESTED, a, b).said
+    assert SHARED in attempt(*NESTED, a, b).err
 
 
 def test_dictionary_from_python(seeded):
-    def run(seed):
-        parameters = {"settings": {"seed": seed, "shape": (2, 2)}}
-        return quorumlab.run(*QUICK, model=seeded.nested, parameters=parameters, replicates=2)
+    def run(seed, *settings):
+        given = {"parameters": {"settings": {"seed": seed, "shape": (2, 2)}}, "replicates": 2}
+        return quorumlab.run(*QUICK, *settings, model=seeded.nested, **given).runs["got"].tolist()
 
-    assert any(SHARED in each and "write None" in each for each in run(3).warnings)
-    varied = run(None)
-    assert (varied.runs["got"].tolist(), list(varied.warnings)) == (list(SEEDS), [])
+    with pytest.raises(ConfigurationError, match=f"{SHARED} parameters.settings.seed"):
+        run(3)
+    assert run(3, "fixed_seeds=vary") == [varied(3, seed) for seed in SEEDS]
+    assert run(None) == list(SEEDS)
 
 
 def test_data_class_from_python(seeded):
-    given = {"parameters": {"config": seeded.Config(seed=3)}, "replicates": 2}
-    fixed = quorumlab.run(*QUICK, model=seeded.of_object, **given)
-    assert fixed.runs["got"].tolist() == [3, 3]
-    assert any(f"{SHARED} config.seed" in each for each in fixed.warnings)
-    varied = quorumlab.run(*QUICK, "seed_parameter=seed", model=seeded.wrapped, **given)
-    assert (varied.runs["got"].tolist(), list(varied.warnings)) == (list(SEEDS), [])
+    given = {
+        "model": seeded.of_object,
+        "parameters": {"config": seeded.Config(seed=3)},
+        "replicates": 2,
+    }
+    with pytest.raises(ConfigurationError, match=f"{SHARED} seeded.py:"):
+        quorumlab.run(*QUICK, **given)
+    found = quorumlab.run(*QUICK, "fixed_seeds=vary", **given)
+    assert found.runs["got"].tolist() == [random.Random(varied(3, s)).random() for s in SEEDS]
 
 
 def first_seed_of(origin):
@@ -200,28 +225,3 @@ def first_seed_of(origin):
 )
 def test_seed_at_any_depth_and_of_any_origin(origin, tmp_path):
     assert list(nested_seeds.differences(first_seed_of(origin), tmp_path / "project")) == []
-
-
-@pytest.mark.parametrize(
-    ("line", "called", "advice", "corrected"),
-    [
-        ("seed(None); rng = random", "random.seed", "Remove that call", "rng = random"),
-        ("rng = RandomState(None)", "numpy.random.RandomState", "Pass a parameter `seed`", "rng = RandomState(seed)"),
-    ],
-)  # fmt: skip
-def test_line_that_takes_no_seed_is_named(line, called, advice, corrected):
-    source = """\
-        import random
-        from random import seed
-        from numpy.random import RandomState
-        def simulate({}):
-            assert isinstance(RandomState(5), RandomState)
-            {}
-            return rng.random()
-    """
-    write({"m.py": source.format("", line)})
-    (warning,) = ran("--model", "m.py:simulate").warnings
-    assert f". m.py:6 calls {called}() without a seed, which" in warning
-    assert advice in warning
-    write({"m.py": source.format("seed=0" if "seed" in corrected else "", corrected)})
-    assert ran("--model", "m.py:simulate").warnings == []

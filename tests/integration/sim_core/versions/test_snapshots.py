@@ -275,7 +275,7 @@ def test_short_runs_take_no_snapshots_and_can_grow_all_the_same():
 
 
 def test_model_that_ignores_its_seed_is_simulated_anew_for_more_steps():
-    model(step="self.x += random.Random().random()")
+    model(step="self.x += random.SystemRandom().random()")
     for steps in (5, 10):
         options = (f"simulation.steps={steps}", "check_seed=true", "validation.mode=strict")
         assert run("m.py:M", *options).state == "finished"

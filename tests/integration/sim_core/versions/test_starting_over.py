@@ -11,7 +11,7 @@ COUNTER = """
 import os, random
 class M:
     def __init__(self):
-        self.day, self.random = 0, random.Random({seed})
+        self.day, self.random = 0, random.{generator}
     def step(self):
         self.day += 1
         self.x = self.random.random()
@@ -27,7 +27,7 @@ def test_unseeded_run_without_its_checkpoints_finishes(tmp_path, monkeypatch):
     stop = tmp_path / "stop"
     stop.touch()
     monkeypatch.setenv("STOP", str(stop))
-    write({"m.py": COUNTER.format(seed=None)})
+    write({"m.py": COUNTER.format(generator="SystemRandom()")})
     assert run("m.py:M", *NAMED, "simulation.steps=20").state == "failed"
     stop.unlink()
     shutil.rmtree("workspace/checkpoints")
@@ -38,7 +38,7 @@ def test_unseeded_run_without_its_checkpoints_finishes(tmp_path, monkeypatch):
 
 
 def test_other_format_is_named_and_shorter_result_stays(monkeypatch):
-    write({"m.py": COUNTER.format(seed=1)})
+    write({"m.py": COUNTER.format(generator="Random(1)")})
     with monkeypatch.context() as earlier:
         earlier.setattr(checkpoints, "SCHEMA", 3)
         (short,) = run("m.py:M", *NAMED, "simulation.steps=7").findings.records

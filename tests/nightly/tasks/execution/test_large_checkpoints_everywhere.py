@@ -56,7 +56,12 @@ def test_runs_resume_on_a_node_that_cannot_see_the_workspace(program):
         cluster.add_node(program.folder)
         program.environment |= cluster.environment | {"RAY_ADDRESS": cluster.address}
         for steps in (4, 8):
-            more = ("executor=ray_cluster", "experiment.replicates=3", f"simulation.steps={steps}")
+            more = (
+                "executor=ray_cluster",
+                "experiment.replicates=3",
+                "fixed_seeds=keep",
+                f"simulation.steps={steps}",
+            )
             done = program.run(*SAVING, *more)
             assert done.returncode == 0, done.stderr
     expect_resumed(program, 4, 8)

@@ -1,0 +1,96 @@
+"""Note the seeds that a run's own code has given to generators, so that replicates can be compared.
+
+The notes have the first few seeds of each *site*, which is the line of the call and the lines that led to it:
+
+    {"shop.py:7": [42], "tools.py:3 < shop.py:12": [996108455]}
+
+`random.seed(42)` at the top of a module is noted only if the import draws from that generator afterwards.
+Otherwise it has no effect, since the global generators are seeded again after the import (`seeds.py`).
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from ..generators import GENERATORS, state_of
+from ..protocol import Values
+from .seed_calls import OF_GLOBAL_GENERATORS, hashed, seed_calls
+
+CALLED_FROM = " < "
+MAX_SITES = 100
+MAX_SEEDS = 4
+MAX_SHOWN = 40
+"""A seed with more characters is noted as a hash."""
+
+
+class SeedNotes:
+    """The notes of one run, or of the import that describes the model."""
+
+    def __init__(self) -> None:
+        self.seeds: Values = {}
+        self._pending: dict[str, tuple[list[str], Any]] | None = None
+        """During an import, the last call that has seeded each global generator."""
+
+    def note(self, name: str, lines: list[str], seed: Any) -> None:
+        """Note a call of the function `name`, before it takes effect."""
+        if self._pending is None or name not in OF_GLOBAL_GENERATORS:
+            self._add(lines, seed)
+            return
+        generator = name.rpartition(".")[0]
+        self._settle(generator)
+        self._pending[generator] = lines, seed
+
+    @contextmanager
+    def importing(self) -> Iterator[None]:
+        """Import the model in a block, after which the global generators are seeded again."""
+        self._pending = {}
+        try:
+            yield
+            for generator in list(self._pending):
+                self._settle(generator)
+        finally:
+            self._pending = None
+
+    def _settle(self, name: str) -> None:
+        """Note the pending call of a global generator, unless that is still in its first state."""
+        if not self._pending or name not in self._pending:
+            return
+        lines, seed = self._pending.pop(name)
+        generator = GENERATORS[name]
+        module = sys.modules[name]
+        state = generator.get_state(module)
+        now = state_of(name)
+        generator.seed(module, seed)
+        if state_of(name) != now:
+            self._add(lines, seed)
+        generator.set_state(module, state)
+
+    def _add(self, lines: list[str], seed: Any) -> None:
+        site = CALLED_FROM.join(lines)
+        if site not in self.seeds and len(self.seeds) >= MAX_SITES:
+            return
+        seeds = self.seeds.setdefault(site, [])
+        if len(seeds) >= MAX_SEEDS:
+            return
+        if not (isinstance(seed, int) and abs(seed) < 2**63):
+            text = repr(seed)
+            seed = text if len(text) <= MAX_SHOWN else f"{hashed(text):x}"
+        if seed not in seeds:
+            seeds.append(seed)
+
+
+NOTES = SeedNotes()
+
+
+def saved_calls() -> Values:
+    """Return what a checkpoint needs to know of the calls so far."""
+    return {"seeds": NOTES.seeds, "n_unseeded": seed_calls().n_unseeded}
+
+
+def restore_calls(saved: Values) -> None:
+    """Go on with what `saved_calls` has returned."""
+    NOTES.seeds = saved["seeds"]
+    seed_calls().n_unseeded = saved["n_unseeded"]

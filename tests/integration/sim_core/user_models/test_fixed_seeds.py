@@ -1,0 +1,254 @@
+"""A seed in the model's code that all replicates would share is refused. `fixed_seeds` varies or keeps it."""
+
+import json
+import pickle  # noqa: TID251
+import random
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import quorumlab
+from tests.support.commands.inline import call
+from tests.support.commands.projects import attempt, ran, write
+from tests.support.model_oracle import fixed_seeds
+from tests.support.model_oracle.fixed_seeds import CALLS, FORMS, REFUSAL, Fixed, varied
+from tests.support.own_models.without_ledger import SEEDS
+
+OF_LIBRARIES = ("NetworkX", "NetworkX by position", "pandas", "SciPy", "scikit-learn", "Mesa")
+OF_GENERATORS = tuple(name for name in CALLS if name not in OF_LIBRARIES)
+MODEL = ("--model", "m.py:simulate")
+LATE = """\
+    import random, time
+    def simulate(size=1, seed=0):
+        time.sleep(0)  # this ends the trial
+        return {"x": random.Random(42).random(), "noise": seed}
+"""
+
+
+@pytest.fixture(autouse=True)
+def _in_project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def by_script(run):
+    """Return what the plain script of a stored run prints."""
+    Path("script.py").write_text(call("replay", run["run_id"], "--script").out)
+    return json.loads(subprocess.check_output([sys.executable, "script.py"]).splitlines()[-1])
+
+
+@pytest.mark.parametrize(
+    "names",
+    [OF_GENERATORS, pytest.param(OF_LIBRARIES, marks=pytest.mark.nightly)],
+    ids=["generators", "libraries"],
+)
+def test_each_call_is_seen_and_varied(names):
+    lines = [f"    {CALLS[name].format(42)}; found['x{n}'] = x\n" for n, name in enumerate(names)]
+    head = f"{fixed_seeds.IMPORTS}def simulate(seed=0):\n    found = {{}}\n"
+    write({"m.py": f"{head}{''.join(lines)}    return found\n"})
+    assert f"{REFUSAL} m.py:5" in attempt(*MODEL).err
+    done = ran(*MODEL, "fixed_seeds=vary")
+    assert done.warnings == []
+    given = [42, *(varied(42, seed) for seed in SEEDS)]
+    every_line = ",".join(f"m.py:{5 + n}" for n in range(len(names)))
+    kept = ran(*MODEL, f"fixed_seeds=[{every_line}]")  # a line without a seed would be refused
+    for n, name in enumerate(names):
+        expected = []
+        for seed in given:
+            variables = {"random": random, "np": np}
+            exec(CALLS[name].format(seed), variables)
+            expected.append(variables["x"])
+        assert [kept.values(f"x{n}")[1], *done.values(f"x{n}")] == expected, name
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_seed_in_any_place_is_refused_and_both_ways_on_are_right(form):
+    name = "np.random.seed" if form in ("the import", "a script") else "Random"
+    assert list(fixed_seeds.judge(Fixed(name, form))) == []
+
+
+@pytest.mark.parametrize(
+    "isolation", ["reimport", "none", pytest.param("process", marks=pytest.mark.nightly)]
+)
+def test_every_isolation_gives_the_same(isolation):
+    assert list(fixed_seeds.judge(Fixed("PCG64", "the import"), f"isolation={isolation}")) == []
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs forks")
+def test_refusal_comes_before_the_runs_and_leaves_nothing():
+    write({"m.py": LATE.replace("time.sleep(0)", "pass")})
+    assert attempt(*MODEL).code == 2
+    assert not list(Path("workspace").glob("experiments/*"))
+
+
+def test_late_seed_stops_the_runs_and_is_never_reported():
+    write({"m.py": LATE})
+    words = (*MODEL, "experiment.replicates=200")
+    assert f"{REFUSAL} m.py:4," in attempt(*words, "experiment.name=late").err
+    states = quorumlab.load("late").runs["state"].value_counts().to_dict()
+    assert states.keys() == {"quarantined", "planned"}
+    for again in (
+        call("resume", "late", columns=2000),
+        attempt(*words, "experiment.name=late"),
+        attempt(*MODEL, "experiment.name=reused", "validation=off"),
+    ):
+        assert again.code == 2
+        assert REFUSAL in again.err
+    single = ran(*MODEL, "experiment.replicates=1")
+    assert (single.values("x"), single.warnings) == ([random.Random(42).random()], [])
+
+
+def test_points_with_their_own_seeds_share_a_fixed_one():
+    write({"m.py": LATE})
+    design = (
+        "design=random",
+        "design.samples=3",
+        "design.factors={parameters.size: {low: 1, high: 9}}",
+    )
+    done = attempt(*MODEL, *design, "design.seed_per_point=true", "experiment.replicates=1")
+    assert f"{REFUSAL} m.py:4," in done.err
+
+
+def test_one_seed_stays_while_the_others_vary():
+    write({"m.py": """\
+        import random
+        def make(seed):
+            return random.Random(seed).random()
+        def simulate(size=1, seed=0):
+            land = make(42)
+            weather = make(42)
+            return {"land": land, "weather": weather, "other": make(43), "own": make(seed)}
+    """})  # fmt: skip
+    refused = attempt(*MODEL).err
+    assert f"{REFUSAL} m.py:5, m.py:6, m.py:7," in refused
+    (advice,) = shlex.split(re.search(r"as in (.*)\.$", refused)[1])
+    done = ran("-m", *MODEL, "parameters.size=1,2", advice, name="one")
+    assert done.values("land") == 4 * [random.Random(42).random()]
+    for name, given in (("weather", 42), ("other", 43)):
+        assert done.values(name) == 2 * [random.Random(varied(given, s)).random() for s in SEEDS]
+    assert done.values("own") == 2 * [random.Random(seed).random() for seed in SEEDS]
+    assert done.warnings == []
+    assert by_script(done.runs[1]).items() <= done.runs[1]["metrics"].items()
+    moved = attempt(*MODEL, "fixed_seeds=[m.py:4]")
+    assert (moved.code, "no run has set a seed in m.py:4" in moved.err) == (2, True)
+
+
+def test_methods_state_that_the_seed_was_kept():
+    write({"m.py": LATE})
+    ran(*MODEL, "fixed_seeds=keep", "output.tables=true", "output.plots=true", name="kept")
+    report = Path("workspace/experiments/kept/report.html").read_text("utf-8")
+    assert "its parameters fix were the same in all replicates" in report
+
+
+def test_seeds_that_replicates_do_not_share_are_no_reason_to_refuse(tmp_path, monkeypatch):
+    write({
+        "site-packages/hashing.py": """
+            import random
+            random.seed(1)
+            def shuffled(items, axis):
+                seed = 0
+                return random.Random(seed).sample(items, len(items))
+        """,
+        "project/m.py": """
+            import random
+            import hashing
+            import numpy as np
+            np.random.seed(42)  # nothing is drawn before the run's seed replaces it
+            def simulate(seed=0):
+                agents = [random.Random(seed + n) for n in range(9)]
+                drawn = np.random.default_rng(random.randrange(100))
+                keyed = np.random.SeedSequence(42, spawn_key=(seed,))
+                listed = np.random.default_rng([42, seed])
+                return hashing.shuffled([1, 2], axis=0)[0] + np.random.random()
+        """,
+    })  # fmt: skip
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"))
+    monkeypatch.chdir("project")
+    done = ran(*MODEL)
+    assert (len(set(done.values("result"))), done.warnings) == (2, [])
+
+
+def test_seed_from_a_clock_that_runs_share_is_refused():
+    source = LATE.replace("Random(42)", "Random(1_800_000_000 + seed % 3)")
+    write({"m.py": source})
+    assert REFUSAL in attempt(*MODEL, "experiment.replicates=6").err
+
+
+def test_generators_without_a_seed_get_one_from_the_run():
+    write({"m.py": """
+        import random
+        import numpy as np
+        from numpy.random import RandomState, seed
+        AT_IMPORT = np.random.default_rng()
+        class Model:
+            def __init__(self, size=1):
+                random.seed(None)
+                seed()
+                self.old = RandomState()
+                self.found = {}
+            def step(self):
+                rngs = [AT_IMPORT, random, np.random, self.old, random.Random(), random.Random()]
+                rngs += [np.random.default_rng(seed=None), np.random.Generator(np.random.PCG64())]
+                self.found = {f"x{n}": rng.random() for n, rng in enumerate(rngs)}
+            def metrics(self):
+                return self.found
+    """})  # fmt: skip
+    words = ("--model", "m.py:Model", "checkpoint.every=4")
+    done = ran(*words, "simulation.steps=8")
+    numbers = [done.values(f"x{n}") for n in range(8)]
+    assert (len(set(np.ravel(numbers))), done.warnings) == (16, [])
+    longer = ran(*words, "simulation.steps=12")  # from the checkpoints
+    assert longer.warnings == []
+    assert "started over" not in longer.said
+    assert by_script(longer.runs[1]).items() <= longer.runs[1]["metrics"].items()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs forks")
+def test_forks_of_the_model_get_different_numbers():
+    write({"m.py": """
+        import multiprocessing, random
+        def draw(pipe):
+            pipe.send(random.Random().random())
+        def simulate():
+            ours, theirs = multiprocessing.Pipe()
+            for _ in range(2):
+                multiprocessing.get_context("fork").Process(target=draw, args=(theirs,)).start()
+            return {"a": ours.recv(), "b": ours.recv()}
+    """})  # fmt: skip
+    done = ran(*MODEL, "check_seed=false")
+    assert len({*done.values("a"), *done.values("b")}) == 4
+
+
+def test_watched_classes_behave_as_usual():
+    write({"m.py": """
+        import copy, pickle, random
+        import numpy as np
+        class Own(np.random.RandomState): pass
+        def simulate(saved, seed=0):
+            old = np.random.RandomState(seed)
+            new = np.random.default_rng(seed)
+            whole = np.random.rand.__self__
+            assert isinstance(whole, np.random.RandomState) and not isinstance(old, Own)
+            assert isinstance(Own(seed), np.random.RandomState)
+            assert isinstance(new.bit_generator, np.random.PCG64)
+            assert isinstance(new.bit_generator.seed_seq, np.random.SeedSequence)
+            assert not isinstance(new, np.random.RandomState)
+            for each in (np.random.seed, np.random.default_rng, np.random.PCG64, random.seed):
+                assert pickle.loads(pickle.dumps(each)) is each
+            for rng in (old, new, whole, random.Random(seed)):
+                copies = copy.deepcopy(rng), pickle.loads(pickle.dumps(rng))
+                assert copies[0].random() == copies[1].random() == rng.random()
+            return pickle.loads(bytes.fromhex(saved[1:])).rand()
+    """})  # fmt: skip
+    saved = pickle.dumps(np.random.RandomState(3)).hex()
+    done = ran(*MODEL, f"parameters.saved=x{saved}", "experiment.replicates=1")
+    assert done.values("result") == [np.random.RandomState(3).rand()]
+
+
+def test_wrong_setting_is_explained():
+    write({"m.py": LATE})
+    assert "expected vary, keep, or a list" in attempt(*MODEL, "fixed_seeds=true").err
