@@ -21,14 +21,13 @@ def _project(tmp_path_factory):
 def test_collector_is_not_read_again_after_a_reset():
     found = ran("--model", "agents.py:Market", "simulation.steps=5")
     assert found.values("sold") == [10 * random.Random(seed).randint(3, 9) for seed in SEEDS]
-    assert len(found.warnings) == 1
+    assert found.warnings == []
 
 
-def test_thirty_metrics_with_one_cause_get_one_warning():
+def test_thirty_metrics_with_one_cause_get_one_note():
     found = ran("--model", "agents.py:Shelves", "simulation.steps=5", UNCHECKED)
     assert found.values("shelf2") == pytest.approx([2 * (5 + sum(draws(s, 4))) for s in SEEDS])
-    (warning,) = found.warnings
-    assert "collect.again=true" in warning
+    assert (found.warnings, found.said.count("collect.again=true")) == ([], 1)
 
 
 @pytest.mark.old_python_too  # its Mesa keeps every model alive
