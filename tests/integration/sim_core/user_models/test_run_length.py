@@ -16,6 +16,7 @@ from quorumlab.sim_core.user_models import run_length
 from quorumlab.sim_core.user_models.request import seed_of
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, shared_project
+from tests.support.own_models.agentpy_like import LIBRARY
 
 PLAIN = """
 import os, random
@@ -115,12 +116,24 @@ for line in sys.stdin:
         print(json.dumps({"step": step, "metrics": {"t": step}}))
     print(json.dumps({"done": True, "metrics": {"t": end}}), flush=True)
 """
+STOPPING = """
+import agentpy
+
+class Stopping(agentpy.Model):
+    def setup(self):
+        pass
+    def step(self):
+        self.running = self.t != self.p["end"]
+    def end(self):
+        self.report("t", self.t)
+        self.report("knows_steps", "steps" in self.p)
+"""
 ONE = "experiment.replicates=1"
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _project(tmp_path_factory):
-    files = {"m.py": PLAIN, "town.py": MESA, "program.py": PROGRAM}
+    files = {"m.py": PLAIN, "town.py": MESA, "program.py": PROGRAM, "stop.py": STOPPING} | LIBRARY
     with shared_project(tmp_path_factory, files), pytest.MonkeyPatch.context() as patch:
         patch.setenv("TRAP", str(tmp_path_factory.mktemp("trap") / "set"))
         yield
@@ -228,6 +241,12 @@ def test_mesa_model_must_show_that_it_ends():
         assert "has not ended in a trial" in refusal("--model", "town.py:Town", *more)
     found = ran("--model", "town.py:Town", "parameters.end=130", ONE)
     assert (found.values("t"), found.warnings) == ([130], [])
+
+
+def test_agentpy_model_must_stop_itself_and_is_told_no_steps():
+    assert "has not ended in a trial" in refusal("--model", "stop.py:Stopping", "parameters.end=0")
+    found = ran("--model", "stop.py:Stopping", "parameters.end=130", ONE)
+    assert (found.values("t"), found.values("knows_steps")) == ([130], [0])
 
 
 def test_program_must_say_done_by_itself(monkeypatch):
