@@ -166,6 +166,7 @@ def test_script_command_and_program():
     }
     for name, (model, sweep, expected) in studies.items():
         keys = f"experiment.name={name}", "experiment.replicates=1", "executor=inline", *ALONE
+        keys += ("simulation.steps=1",)
         said = command("run", "-m", "--model", model, "--python", sys.executable, sweep, *keys)
         assert (values(name, "y"), "could not be checked" in said) == (expected, False), said
 

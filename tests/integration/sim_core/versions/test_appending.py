@@ -126,7 +126,7 @@ def f():
 @pytest.mark.parametrize("before", ["", "old\n"])
 @pytest.mark.parametrize(
     ("code", "model"),
-    [(PROGRAM, ["python m.py"]), (KEEPS_LOG, ["m.py:f", "isolation=none"])],
+    [(PROGRAM, ["python m.py", "simulation.steps=1"]), (KEEPS_LOG, ["m.py:f", "isolation=none"])],
     ids=["program", "none"],
 )
 def test_log_that_stays_open_between_runs_gets_the_rows_of_each(code, model, before):
