@@ -114,7 +114,7 @@ class DrawWatch:
     def _watch_numpy(self, module: Any) -> None:
         """Watch the private function through which the seed of every new generator goes."""
         _replace(module, "get_state", self._note_state)
-        calls = []
+        calls: list[bool] = []
 
         def note(*_: Any) -> None:
             calls[:] = [True]
