@@ -150,7 +150,7 @@ class Estimates:
         """Return the longer side of each value's confidence interval."""
         from scipy.special import stdtrit
 
-        quantiles = stdtrit(self.own_freedom(), 1 - alpha / 2)
+        quantiles = np.asarray(stdtrit(self.own_freedom(), 1 - alpha / 2), dtype=np.float64)
         return cautious_reach(quantiles, np.abs(self.skewness)) * np.sqrt(self.variances)
 
 
