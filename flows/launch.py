@@ -63,9 +63,10 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import expect_unix
-from quorumlab.tasks.execution.single_runs import first_runs_of, has_run_once, may_run_once
+from quorumlab.tasks.execution.single_runs import first_runs_of, may_run_once
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.history.name_use import Way
+from quorumlab.tasks.history.stored_replicates import has_run_once
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.groups import expect_callers_place
 from quorumlab.tasks.name import NamedPlan, name_plan

@@ -206,5 +206,6 @@ def known_keys() -> list[str]:
         "uncertainty": {"content", "warnings"},
         "calibrate": {"content"},
         "output": {"command"},
+        "experiment": {"has_default_replicates"},
     }
     return walk(experiment_config({}).model_dump(mode="json", exclude=internal), "")

@@ -19,11 +19,8 @@ from dataclasses import replace
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.deletion import release_runs
-from quorumlab.sim_core.ledger.experiments import LINKS
 from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run, has_run
-from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.model_interface.capabilities import SeedCheck
@@ -32,10 +29,10 @@ from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.schedule import Schedule
+from quorumlab.tasks.history.stored_replicates import IS_LATER
 from quorumlab.tasks.session import Session
 
 RUNS_ONCE = "the model draws no random numbers, so each point runs once"
-IS_LATER = LINKS.replicate > 0
 
 
 def may_run_once(config: ExperimentConfig, plan: Plan) -> bool:
@@ -45,14 +42,6 @@ def may_run_once(config: ExperimentConfig, plan: Plan) -> bool:
     if method_of(config).traits.is_adaptive:  # such a method counts its runs itself
         return False
     return all(map(SeedCheck.of(load_model(config.model)).may_draw_nothing, plan.configs))
-
-
-def has_run_once(ledger: Ledger, experiment: Experiment) -> bool:
-    """Return whether the later replicates of a stored experiment have been left out."""
-    config = readable_config(experiment)
-    if not config.experiment.has_default_replicates or method_of(config).traits.is_adaptive:
-        return False
-    return not has_run(ledger, experiment.name, IS_LATER)
 
 
 def first_runs_of(plan: Plan) -> Plan:

@@ -44,7 +44,7 @@ from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shortened
-from quorumlab.tasks.execution.single_runs import has_run_once
+from quorumlab.tasks.history.stored_replicates import has_run_once
 from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
