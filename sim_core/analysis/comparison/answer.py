@@ -324,8 +324,10 @@ def _legend(report: Report, shown: Sequence[Comparison]) -> str:
     ):
         return ""
     pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
+    has_brackets = any("[" in comparison.amount for comparison in shown)
+    brackets = ", and [ ] an interval with unequal sides" if has_brackets else ""
     return (
-        f"± is the {percent(1 - report.alpha)} margin of error{pairs}. "
+        f"± is the {percent(1 - report.alpha)} margin of error{brackets}{pairs}. "
         "The smaller p, the less chance explains a difference."
     )
 
