@@ -42,7 +42,7 @@ READ_FOR_THE_CALLER = frozenset((
 SELF_CONTAINED = frozenset((
     *(name.partition(".")[0] for name in use.OPEN_THROUGH_PYTHON),
     "mesa", "agentpy", "simpy", "networkx", "pyarrow", "dateutil", "pytz", "tqdm", "rich", "joblib",
-    "seaborn", "hydra", "pydantic", "numexpr", "setuptools", "_distutils_hack",
+    "seaborn", "hydra", "pydantic", "numexpr", "pyparsing", "setuptools", "_distutils_hack",
 ))  # fmt: skip
 """Libraries whose own variables and helper programs configure the library, and are no data of a model."""
 ASK_THIS_MACHINE = ("platform", "uuid", "ctypes.util", "multiprocessing")
