@@ -141,7 +141,7 @@ def _counted(untold: Sequence[Comparison]) -> str:
 
 def _mean(metric: str, interval: Interval, unit: str) -> Claim:
     if interval.mean is None:
-        lack = "no mean, because runs have no finite result" if interval.n else "no value"
+        lack = "no mean, because some runs have no finite result" if interval.n else "no value"
         return Claim(f"{metric} has {lack}")
     if math.isinf(interval.mean):
         return Claim(f"{metric} is infinite on average, because some runs are")

@@ -73,7 +73,9 @@ def sweep_of(
         tested = column.without_unknown_means
         if not tested.finite:
             effects = [
-                FactorEffect(column.metric, (factor.name,), Shape.UNCLEAR, 0.0, None)
+                FactorEffect(
+                    column.metric, (factor.name,), Shape.UNCLEAR, 0.0, None, is_estimable=False
+                )
                 for factor in layout.factors
             ]
         elif layout.is_grid:

@@ -7,11 +7,13 @@ import numpy as np
 import pytest
 from scipy import stats
 
+from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.differences import difference_of
 from quorumlab.sim_core.analysis.comparison.explanations import explanations
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.results import in_words, interval
+from tests.support.statistics import sweeps
 from tests.support.statistics.error_rates import coverage
 from tests.support.statistics.run_records import records
 
@@ -98,3 +100,11 @@ def test_size_of_the_values_does_not_change_the_test(size):
 
 def test_stopping_rule_covers_a_rare_event():
     assert coverage("event in 10 %, `half_width: 0.05`", 5, trials=200) >= 0.9
+
+
+@pytest.mark.parametrize(("n_lost", "has_claim"), [(1, True), (2, False)])
+def test_sweep_claims_nothing_about_points_that_have_lost_a_fifth_of_their_runs(n_lost, has_claim):
+    runs = sweeps.runs_of(lambda k, a: None if k < n_lost else a * k, sweeps.grid(a=[1, 2, 3]), 10)
+    texts = answer_of(sweeps.report_of(runs)).texts
+    assert any(text.startswith("y rises with a") for text in texts) == has_claim
+    assert any("too few points" in text for text in texts) != has_claim
