@@ -108,7 +108,8 @@ def run(
             name, such as `{"peak": "max(queue)"}`. Each value is an expression, a numeric
             parameter, or an arithmetic formula of these. By default, quorumlab chooses the
             outcomes.
-        replicates: The number of runs of each point, each with a different seed.
+        replicates: The number of runs of each point, each with a different seed. The default is 30,
+            or one run if the model draws no random numbers.
         steps: The number of steps of each run, for a model that advances in steps.
         name: The name of the experiment, by which `load` finds it later. By default, quorumlab
             generates a name from the settings.
@@ -215,7 +216,7 @@ def optimise(
         parameters: The model's arguments that stay fixed, by name, with one value for each.
         intervention: The fixed values of a change during the run, as in `run`. To search over a
             value of the intervention, list it in `factors` as `"intervention.NAME"`.
-        replicates: The number of runs of each point, each with a different seed.
+        replicates: The number of runs of each point, each with a different seed. The default is 5.
         steps: The number of steps of each run, for a model that advances in steps.
         name: The name of the experiment, by which `load` finds it later. By default, quorumlab
             generates a name from the settings.
