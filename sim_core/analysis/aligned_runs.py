@@ -9,14 +9,14 @@ only once.
 - **Steps.** A run that stopped early keeps its final value (see `curves.py`). Each series has its own
   grid, so a census of 60 days is not stretched by a log of 3,000 patients. A model may collect every fifth
   step, and once more when it stops. Such an extra step is left out, since only the stopped runs have it.
-- **A clock.** Each value lasts until the next event. For example, a run with the times 0, 2.5, 4
-  and the queue lengths 1, 3, 2 has the values 1, 1, 3, 2, 2 on the grid 0, 2, 3, 4, 5. A point has
-  values only while all its runs have values: from the latest first event, until the first run has
-  used up its steps. Otherwise the mean would cover only the early or the slow runs. If the model is
-  a function, the reason why its log ends is unknown, so the point ends with its last event.
-
-Final values are carried forward before any formula is computed, so that `burnt / step` keeps
-falling after a fire has ended.
+  Final values are carried forward before any formula is computed, so that `burnt / step` keeps
+  falling after a fire has ended.
+- **A clock.** A formula is computed on a run's own rows (`alone`), and each result lasts until the run's
+  next row (`held`). For example, a run with the times 0, 2.5, 4 and the queue lengths 1, 3, 2 has the
+  values 1, 1, 3, 2 on the grid 0, 2, 3, 4. A point has values only while all its runs have values: from
+  the latest first event, until the first run is cut off. Otherwise the mean would cover only the early
+  or the slow runs, or level off. Only a model with steps can say that a run has stopped by itself, and so
+  keeps its final value. `clock_times.py` finds the grid, and the times that belong to each point.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.clock_times import ClockTimes
 from quorumlab.sim_core.analysis.curves import runs_in_frames, values_of_runs
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE, StepsOf
@@ -38,11 +39,6 @@ from quorumlab.sim_core.analysis.running_sums import Flags, final_values
 from quorumlab.sim_core.metrics.expressions import LENGTH
 
 Steps = np.typing.NDArray[np.intp]
-MOST_TIMES = 20_000
-"""If a clock has more distinct times, its grid has this many evenly spaced times."""
-FEWEST_TIMES = 1_000
-TIMES_OF_ALL_POINTS = 2_000_000
-"""With many points, the grid has fewer times, down to `FEWEST_TIMES`."""
 
 
 class Batch(NamedTuple):
@@ -72,7 +68,7 @@ class _Span:
 
     begin: float = -math.inf
     last_event: float = -math.inf
-    end_of_steps: float = math.inf
+    cut_off: float = math.inf
 
 
 class AlignedRuns:
@@ -99,8 +95,7 @@ class AlignedRuns:
         """The series that end in a different row than the clock, in a run that has both."""
         self.is_carried: set[str] = set()
         """The series in which `values` has carried a final value forward."""
-        self.has_all_times = True
-        """Whether the clock's grid has the time of every event."""
+        self.times = ClockTimes(len(self._points))
         self.n_with_events = 0
         """The number of runs whose clock has a value."""
         self.is_cut = False
@@ -110,9 +105,6 @@ class AlignedRuns:
         self._lasts: dict[str, dict[str, int]] = {}
         """By series and label, the last step with a value."""
         self._spans: dict[str, _Span] = {}
-        self._times: Values = np.empty(0)
-        n_times = TIMES_OF_ALL_POINTS // max(1, len(self._points))
-        self._most_times = max(FEWEST_TIMES, min(MOST_TIMES, n_times))
         self._kept: list[Batch] | None = None
         kept = []
         n_values = 0
@@ -156,10 +148,7 @@ class AlignedRuns:
     def _survey_times(self, batch: Batch, times: Values) -> None:
         self.does_clock_fall |= bool((times < np.fmax.accumulate(times, axis=1)).any())
         is_time = np.isfinite(times)
-        self._times = np.union1d(self._times, times[is_time])
-        if len(self._times) > self._most_times:
-            self.has_all_times = False
-            self._times = self._times[[0, -1]]
+        self.times.add(batch.label, times)
         has_events = is_time.any(axis=1)
         self.n_with_events += int(has_events.sum())
         firsts = times.min(axis=1, where=is_time, initial=math.inf)
@@ -167,8 +156,8 @@ class AlignedRuns:
         span = self._spans.setdefault(batch.label, _Span())
         span.begin = firsts.max(where=has_events, initial=span.begin)
         span.last_event = lasts.max(initial=span.last_event)
-        is_used_up = has_events & (batch.lengths >= batch.ends)
-        span.end_of_steps = lasts.min(where=is_used_up, initial=span.end_of_steps)
+        has_stopped = (batch.lengths < batch.ends) & (batch.records[0].horizon > 1)
+        span.cut_off = lasts.min(where=has_events & ~has_stopped, initial=span.cut_off)
 
     def has_steps(self, name: str) -> bool:
         """Return whether a series has a value after the first step, where scalars are stored."""
@@ -190,9 +179,7 @@ class AlignedRuns:
         if self.clock is None:
             steps = reduce(np.intersect1d, (self._steps(name, self._points) for name in names))
             return np.union1d(steps, steps[before_gaps(steps)] + 1).astype(np.float64)
-        if self.has_all_times:
-            return self._times
-        return np.linspace(self._times[0], self._times[-1], self._most_times)
+        return self.times.grid
 
     def batches(self, labels: Collection[str], n_places: int) -> Iterator[Batch]:
         """Yield the runs of some points, point by point, in batches that fit on a grid of `n_places`."""
@@ -203,20 +190,17 @@ class AlignedRuns:
                     yield batch.rows(slice(first, first + n_runs))
 
     def values(self, batch: Batch, name: str, grid: Values) -> Values:
-        """Return a series on a grid, as `[n_runs, len(grid)]`. A run that lacks the series has NaN."""
+        """Return a series at some steps, as `[n_runs, len(grid)]`. A run that lacks the series has NaN."""
         aligned = np.full((len(batch.records), len(grid)), np.nan)
-        if name not in batch.series:
-            return aligned
-        if self.clock is None:
+        if name in batch.series:
             self._fill_steps(aligned, batch, name, grid.astype(np.intp))
-        elif self.clock in batch.series:
-            self._fill_times(aligned, batch, name, grid)
         return aligned
 
     def alone(self, run: Batch, names: Collection[str]) -> tuple[Values, dict[str, Values]]:
         """Return the steps or times of a single run, and the values of the named series there.
 
-        No value is carried beyond the end of the run.
+        No value is carried beyond the end of the run. A clock has only the times at which one of
+        the series has a value. The other series keep their latest value there.
         """
         needed = [*names, *filter(None, [self.clock])]
         if any(name not in run.series for name in needed):
@@ -225,7 +209,8 @@ class AlignedRuns:
             n_steps = run.series[needed[0]].shape[1]
             return np.arange(float(n_steps)), {name: run.series[name] for name in names}
         times = run.series[self.clock][0]
-        grid = np.unique(times[np.isfinite(times)])
+        has_value = [~np.isnan(run.series[name][0]) for name in names or needed]
+        grid = np.unique(times[np.isfinite(times) & np.any(has_value, axis=0)])
         return grid, {name: _latest(times, run.series[name][0], grid)[np.newaxis] for name in names}
 
     def _fill_steps(self, aligned: Values, batch: Batch, name: str, steps: Steps) -> None:
@@ -248,19 +233,20 @@ class AlignedRuns:
             self.is_carried.add(name)
             np.copyto(aligned, final, where=stands_in)
 
-    def _fill_times(self, aligned: Values, batch: Batch, name: str, grid: Values) -> None:
-        assert self.clock is not None
-        runs = zip(batch.series[self.clock], batch.series[name], strict=True)
-        for row, (times, values) in enumerate(runs):
-            aligned[row] = _latest(times, values, grid)
-        span = self._spans[batch.label]
-        has_steps = batch.records[0].horizon > 1
-        aligned[:, grid > (span.end_of_steps if has_steps else span.last_event)] = np.nan
+    def held(self, label: str, runs: Sequence[tuple[Values, Values]], grid: Values) -> Values:
+        """Return runs of a point as `[n_runs, len(grid)]`, given the times and the values of each."""
+        aligned = np.array(
+            [np.r_[np.nan, values][np.searchsorted(times, grid, "right")] for times, values in runs]
+        )
+        span = self._spans.get(label, _Span())
+        rounding = self.times.rounding
+        aligned[:, grid > span.cut_off + rounding] = np.nan
         is_early = grid < span.begin
         self.is_cut |= (
-            span.end_of_steps < span.last_event or not np.isnan(aligned[:, is_early]).all()
+            span.cut_off + rounding < span.last_event or not np.isnan(aligned[:, is_early]).all()
         )
         aligned[:, is_early] = np.nan
+        return aligned
 
 
 def _latest(times: Values, values: Values, grid: Values) -> Values:

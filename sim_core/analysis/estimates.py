@@ -11,17 +11,21 @@ Each 95 % interval has a closed form. A bootstrap would need a seed, and is too 
 - The interval of the root mean square is the square root of the t interval of the squares.
 - The logarithm of the variance is about normal, with a spread that follows from the runs' kurtosis. The
   textbook interval from chi-square assumes normal runs, and is far too narrow for skewed ones.
+
+An infinite run has a rank like any other. It makes the mean infinite, and the spread undefined.
 """
 
 from __future__ import annotations
 
 import warnings
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.intervals import CONFIDENCE, Samples
+from quorumlab.sim_core.analysis.ratios import divided
 from quorumlab.sim_core.analysis.uncertainty.ranges import percentile_of
 
 FEWEST_FOR_SPREAD = 5
@@ -124,7 +128,29 @@ def _at_rank(runs: Values, ranks: Values) -> Values:
 
 
 def _median(runs: Values, n: Values) -> Values:
-    return _at_rank(runs, (n - 1) // 2) / 2 + _at_rank(runs, n // 2) / 2
+    return _percentile(runs, n, 50)
+
+
+def _percentile(runs: Values, n: Values, level: float) -> Values:
+    place = level / 100 * (n - 1)
+    below = _at_rank(runs, np.floor(place))
+    above = _at_rank(runs, np.ceil(place))
+    with np.errstate(all="ignore"):
+        between = below + place % 1 * (above - below)
+    return np.where(np.isinf(below), below, np.where(np.isinf(above), above, between))
+
+
+def percentiles_of(runs: Values, levels: Sequence[float]) -> Values:
+    """Return percentiles of each column of `[n_runs, n_samples]`, as `percentile_of` does for one.
+
+    NaN is ignored. NumPy's functions give NaN if a neighbouring run is infinite.
+
+    >>> percentiles_of(np.array([[2.0], [40.0], [np.inf], [np.nan]]), [25, 50, 75]).tolist()
+    [[21.0], [40.0], [inf]]
+    """
+    runs = np.sort(runs, axis=0)
+    n = np.count_nonzero(~np.isnan(runs), axis=0)
+    return np.array([_percentile(runs, n, level) for level in levels])
 
 
 def _around_median(runs: Values, n: Values) -> tuple[Values, Values]:
@@ -151,8 +177,7 @@ def relative(numbers: dict[str, Values], control: Values, estimate: Estimate) ->
 
     A confidence interval is left out, since it would ignore that the control is uncertain too.
     """
-    divisor = np.where(control == 0, np.nan, control)
-    value, low, high = (numbers[name] / divisor for name in ("value", "low", "high"))
+    value, low, high = (divided(numbers[name], control) for name in ("value", "low", "high"))
     if estimate.errorbar in (None, "ci"):
         low = high = np.full_like(value, np.nan)
     return {"value": value, "low": np.minimum(low, high), "high": np.maximum(low, high)}

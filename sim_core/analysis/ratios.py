@@ -50,10 +50,10 @@ class Ratios(NamedTuple):
 
 
 def divided(values: Values, means_of_controls: Values) -> Values:
-    """Return values divided by their controls' means, and NaN where such a mean is 0."""
-    with np.errstate(all="ignore"):
-        ratios = values / means_of_controls
-    return np.where(np.isfinite(ratios), ratios, np.nan)
+    """Return values divided by their controls' means, and NaN where such a mean is 0 or infinite."""
+    is_unit = np.isfinite(means_of_controls) & (means_of_controls != 0)
+    with np.errstate(over="ignore"):
+        return np.asarray(values / np.where(is_unit, means_of_controls, np.nan))
 
 
 def ratios_of(point: Samples, control: Samples, pairs: Pairs) -> Ratios:

@@ -3,7 +3,7 @@
 The data have the fixed names that `view_parts.py` explains: `mean` is the table's `value`, `n` its `runs`, and
 `entry` its `outcome`. The rows of single runs follow the others, and have the flag `is_single_run`.
 
-A picture omits two things that the table and its CSV file have. An interval is clipped to the
+A picture omits three things that the table and its CSV file have. Infinite marks are gaps. An interval is clipped to the
 possible values of its axis. And a picture has room for only a limited number of dots and steps.
 """
 
@@ -37,6 +37,7 @@ from quorumlab.sim_core.findings.charts.view_parts import (
 )
 from quorumlab.sim_core.findings.colours import palette
 from quorumlab.sim_core.findings.figures.axes import Axis, has_axis
+from quorumlab.sim_core.findings.figures.finite import finite
 from quorumlab.sim_core.findings.figures.over_factors import MAX_DOTS
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.text.math_titles import as_plain
@@ -71,10 +72,11 @@ class Encodings:
 
     @cached_property
     def table(self) -> FigureTable:
-        """The table, with as many steps as a picture has room for."""
-        if STEP not in self.whole.rows:
-            return self.whole
-        return self.whole.thinned(MAX_EVENTS if self.whole.clock else MAX_STEPS, MAX_VALUES)
+        """The table's finite marks, with as many steps as a picture has room for."""
+        table = finite(self.whole)
+        if STEP not in table.rows:
+            return table
+        return table.thinned(MAX_EVENTS if table.clock else MAX_STEPS, MAX_VALUES)
 
     @cached_property
     def data(self) -> pd.DataFrame:

@@ -136,7 +136,7 @@ def _courses(placed: Encodings) -> list[Spec]:
     y = number_encoding("mean", table.y_axis)
     colour = placed.styles["color"]
     common = {"x": x, "detail": {"field": CURVE, "type": "nominal"}}
-    line: Spec = {"interpolate": "step-after"} if table.clock else {}
+    line: Spec = {"interpolate": "step-after"} if table.has_stairs else {}
     layers = []
     if table.shows_intervals:
         n_curves = placed.data[CURVE].nunique()
@@ -221,7 +221,7 @@ def _single_runs(placed: Encodings) -> list[Spec]:
     dots = {"type": "point", "filled": True, "size": 26, "opacity": 0.5}
     if table.kind == "courses":
         line = {"type": "line", "strokeWidth": 1, "opacity": 0.45}
-        line |= {"interpolate": "step-after"} if table.clock else {}
+        line |= {"interpolate": "step-after"} if table.has_stairs else {}
         encoding["x"] = _time(table)
         line_encoding = {
             "detail": {"field": "line", "type": "nominal"},
@@ -245,7 +245,7 @@ def _single_runs(placed: Encodings) -> list[Spec]:
 
 
 def _areas(placed: Encodings) -> list[Spec]:
-    line = {"interpolate": "step-after"} if placed.table.clock else {}
+    line = {"interpolate": "step-after"} if placed.table.has_stairs else {}
     return [layer({"type": "area", **line}, x=_time(placed.table), **_stack(placed))]
 
 
@@ -272,14 +272,23 @@ def _boxes(placed: Encodings) -> list[Spec]:
     box = {"type": "rule", "strokeWidth": width, "opacity": 0.85}
     median = {"type": "point", "filled": True, "size": 36, "opacity": 1}
     median |= {"fill": PAPER, "stroke": BLACK, "strokeWidth": 1}
-    return [
+    has_box = {"filter": "isValid(datum.q1)"}
+    layers = [
         layer(whisker, IS_MARK, y=y | {"field": "low"}, y2={"field": "high"}, **encoding),
         layer(
             box, IS_MARK, y=y, y2={"field": "q3"}, tooltip=[*placed.tooltip, *numbers], **encoding
         ),
-        layer(median, IS_MARK, y=y | {"field": "median"}, **place),
+        layer(median, IS_MARK, has_box, y=y | {"field": "median"}, **place),
         layer({"type": "circle", "size": 16}, IS_RUN, y=y | {"field": "run"}, **encoding),
     ]
+    if placed.table.rows["missing"].any():
+        has_no_box = {"filter": "!isValid(datum.q1)"}
+        dot = {"type": "circle", "size": 70, "opacity": 1}
+        layers += [
+            layer(dot, IS_MARK, has_no_box, y=y | {"field": "median"}, **encoding),
+            filled(view_parts.LOST_AT_FOOT, {"x": place["x"], "tooltip": placed.tooltip}),
+        ]
+    return layers
 
 
 def _ecdf(placed: Encodings) -> list[Spec]:

@@ -77,6 +77,7 @@ def intervals(source: Source, metrics: Sequence[str], colours: Colours) -> alt.T
     has_all_dots = True
     for metric, title in zip(metrics, titles, strict=True):
         values = values_of(runs, metric)
+        values["value"] = drawable(values["value"])
         dots = values.groupby("label").head(MAX_DOTS)
         has_all_dots = has_all_dots and len(dots) == len(values)
         means = _means(source, metric, labels, is_never_negative=values["value"].min() >= 0)

@@ -41,6 +41,7 @@ from quorumlab.sim_core.findings.figures.arrangement import (
     arrange,
     is_beside_lines,
 )
+from quorumlab.sim_core.findings.figures.axes import drawable
 from quorumlab.sim_core.findings.figures.marks import Subject
 from quorumlab.sim_core.findings.figures.over_factors import (
     MAX_DOTS,
@@ -276,19 +277,20 @@ class Views:
         subject = self._subject(name)
         display = self._display(name)
         numbers = display.means[0].numbers
+        means = drawable(numbers["value"])
         columns: dict[str, Any] = {
-            "mean": numbers["value"],
+            "mean": means,
             "n": numbers["runs"].astype(int),
-            "lost": numbers["missing"].astype(int),
+            "lost": np.maximum(numbers["missing"], np.isnan(means)).astype(int),
         }
         for end in ("low", "high") if display.shows_intervals else ():
             columns[end] = numbers[end].clip(display.axis.least, display.axis.most)
         for axis in () if self.layout.is_grid else range(len(self.layout.factors)):
-            columns[f"e{axis}"] = effects_of(subject, axis, numbers["value"])
+            columns[f"e{axis}"] = effects_of(subject, axis, means)
         columns = {key: for_json(values.tolist()) for key, values in columns.items()}
         if display.dots:
             columns["runs"] = [display.dots.get(label, []) for label in self.layout.labels]
-        values = numbers["value"].tolist()
+        values = means.tolist()
         return {
             "name": printable(name),
             "title": as_plain(subject.heading),

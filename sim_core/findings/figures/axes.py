@@ -92,7 +92,7 @@ def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = Fal
 
     Args:
         name: The name of the axis.
-        values: The values to show. Values that are not finite are ignored.
+        values: The values to show. Values that are not `drawable` are ignored.
         is_log: Whether to use a logarithmic scale.
         is_share: Whether the values cannot exceed 1.
 
@@ -100,7 +100,7 @@ def number_axis(name: str, values: Values, *, is_log: bool, is_share: bool = Fal
     >>> axis.scale, axis.ticks
     ('symlog', (0.0, 10.0, 100.0, 1000.0, 10000.0))
     """
-    values = values[np.isfinite(values)]
+    values = values[np.abs(values) < MAX_DRAWN]
     is_never_negative = not (values < 0).any()
     linear = Axis(
         name, least=0.0 if is_never_negative else -math.inf, most=1.0 if is_share else math.inf

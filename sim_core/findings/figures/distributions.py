@@ -2,7 +2,8 @@
 
 Both pool the runs of a mark's points. As with a mean, a mark of a grid is left out if one of its
 points has no value, because that alone would make the mark differ from the others. With
-`relative_to`, each run is divided by its control's mean.
+`relative_to`, each run is divided by its control's mean. Infinite runs count, so a cumulative curve
+ends below 1 if the event never came in some runs.
 """
 
 from __future__ import annotations
@@ -12,10 +13,12 @@ from collections.abc import Iterator
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.estimates import percentiles_of
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.ratios import divided
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures.axes import Axis
+from quorumlab.sim_core.findings.figures.finite import is_infinite
 from quorumlab.sim_core.findings.figures.marks import ZERO_CONTROL, Subject, runs_per_point
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.figures.values import values_of
@@ -32,16 +35,23 @@ def boxes(subject: Subject) -> FigureTable:
     runs, words, extra_notes = _runs(subject)
     box_rows = []
     for cell, _, values in _of_marks(subject, runs):
-        q1, median, q3 = np.quantile(values, [0.25, 0.5, 0.75])
-        is_near = (q1 - WHISKER * (q3 - q1) <= values) & (values <= q3 + WHISKER * (q3 - q1))
+        q1, median, q3 = percentiles_of(values[:, np.newaxis], [25, 50, 75])[:, 0]
+        if is_infinite([q1, q3]).any():
+            is_near = np.ones(len(values), dtype=bool)
+            extra_notes["a box with an infinite quartile is only a dot at its median"] = None
+        else:
+            is_near = (q1 - WHISKER * (q3 - q1) <= values) & (values <= q3 + WHISKER * (q3 - q1))
         low, high = values[is_near][[0, -1]]
+        n_infinite = int(is_infinite(values).sum())
+        if n_infinite:
+            extra_notes["×: some runs are infinite, and count as such"] = None
         outliers = _evenly(values[~is_near], MAX_OUTLIERS).tolist()
         if len(outliers) < (~is_near).sum():
             extra_notes[
                 f"of more than {MAX_OUTLIERS} outliers, a box shows that many at even ranks"
             ] = None
-        box_rows.append((cell, median, low, high, len(values), q1, q3, outliers))
-    names = ["cell", "value", "low", "high", "runs", "q1", "q3", "outliers"]
+        box_rows.append((cell, median, low, high, len(values), q1, q3, outliers, n_infinite))
+    names = ["cell", "value", "low", "high", "runs", "q1", "q3", "outliers", "missing"]
     numbers = pd.DataFrame(box_rows, columns=names)
     rows = subject.rows(numbers.pop("cell").to_numpy(np.intp), 0).join(numbers)
     axis = values_axis(subject, runs["value"].to_numpy(), is_log="y" in subject.log)
@@ -53,13 +63,22 @@ def boxes(subject: Subject) -> FigureTable:
 
 
 def cumulative(subject: Subject) -> FigureTable:
-    """Return the corners of each curve. `share` is the fraction of runs up to `value`."""
+    """Return the corners of each curve. `share` is the fraction of runs up to `value`.
+
+    Raises:
+        UserError: No run has a finite value.
+    """
     runs, words, extra_notes = _runs(subject)
     parts = []
     for cell, entry, values in _of_marks(subject, runs):
-        corners = np.unique(values)
+        on_axis = values[~is_infinite(values)]
+        if len(on_axis) < len(values):
+            extra_notes["infinite runs count in the shares, but have no place on the axis"] = None
+        if not len(on_axis):
+            continue
+        corners = np.unique(on_axis)
         if len(corners) > MAX_CORNERS:  # at even ranks, no share is off by more than a pixel
-            corners = np.unique(_evenly(values, MAX_CORNERS))
+            corners = np.unique(_evenly(on_axis, MAX_CORNERS))
             extra_notes[f"a curve has at most {MAX_CORNERS} corners"] = None
         shares = np.searchsorted(values, corners, side="right") / len(values)
         rows = subject.rows(np.full(len(corners) + 1, cell), entry)
@@ -69,8 +88,13 @@ def cumulative(subject: Subject) -> FigureTable:
                 low=np.nan,
                 high=np.nan,
                 runs=len(values),
-                share=[0.0, *shares],
+                share=[np.mean(values < corners[0]), *shares],
             )
+        )
+    if not parts:
+        raise UserError(
+            f"no curve can be drawn, because {subject.heading} is infinite in all runs that have a "
+            "value. Choose another y, or other points with `where`"
         )
     on_marks = [f"distribution of the runs{_pooled(subject)}", subject.on_apart("curve")]
     return FigureTable(
@@ -116,7 +140,8 @@ def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
     runs = pd.concat(parts, ignore_index=True)
     if runs.empty:
         raise UserError(
-            f"nothing can be drawn, because a point or its control has no value of {subject.heading}. "
+            f"nothing can be drawn, because a point or its control has no value of {subject.heading}, "
+            "or a control's mean is 0 or infinite. "
             "Give its factors a role, or leave it out with `where`"
         )
     words = [runs_per_point(np.array(runs.groupby(["cell", "entry"]).size()))]

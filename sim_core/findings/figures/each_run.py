@@ -22,7 +22,8 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.ratios import divided
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.findings.figures.axes import Axis, drawable, number_axis
+from quorumlab.sim_core.findings.figures.axes import Axis, number_axis
+from quorumlab.sim_core.findings.figures.finite import on_infinity
 from quorumlab.sim_core.findings.figures.marks import ZERO_CONTROL, Subject, runs_per_point
 from quorumlab.sim_core.findings.figures.point_courses import Course, formula_values
 from quorumlab.sim_core.findings.figures.point_means import estimates_at
@@ -54,7 +55,7 @@ def with_dots(table: FigureTable, subject: Subject, across: str | None = None) -
         rows = subject.rows(np.array([cell for _, cell in pairs], dtype=np.intp), place)
         names = {"value": entry.name} | ({} if across is None else {"x": across})
         for column, name in names.items():
-            rows[column] = drawable(np.array([run.metrics.get(name) for run, _ in pairs], float))
+            rows[column] = np.array([run.metrics.get(name) for run, _ in pairs], float)
         if subject.controls is not None:
             divisors = estimates_at(subject, entry, subject.controls.labels)["value"]
             rows["value"] = divided(rows["value"].to_numpy(), divisors[rows["cell"]])
@@ -115,9 +116,13 @@ def _lines(
     for cell in cells:
         values = run_values
         if subject.controls is not None:
-            places = np.searchsorted(course.grid, steps, side="right") - 1
+            label = subject.controls.labels[cell]
+            places = np.searchsorted(course.grid, steps + aligned.times.rounding, side="right") - 1
             is_known = places >= 0 if aligned.clock else course.grid[places] == steps
-            control = course.of_controls[subject.controls.labels[cell]]
+            if aligned.times.are_samples:
+                is_known &= np.abs(course.grid[places] - steps) <= aligned.times.rounding
+                is_known &= aligned.times.of_curve([label], steps)
+            control = course.of_controls[label]
             values = divided(run_values, np.where(is_known, control[places], np.nan))
         kept = with_values(values, np.arange(len(steps), dtype=float))
         if len(kept):
@@ -166,6 +171,7 @@ def _with_rows(
     on_runs = f"a {mark} for each run"
     if subject.is_pooled.any():
         on_runs += f", pooled over {arrangement.names(arrangement.averaged)}"
+    notes = [*notes, *on_infinity(runs)]
     if n_lacking + n_failed:
         notes = [*notes, f"runs without a value: {n_lacking + n_failed:,}"]
     if subject.estimate.is_asked:

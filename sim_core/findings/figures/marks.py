@@ -172,12 +172,13 @@ class MarkSums:
             else:
                 weights = 1 / self._sizes[marks].clip(min=1)
                 is_skipped = self._is_left_out[cells] & (self._sizes[marks] > 0)
-                values = np.where(is_skipped[:, np.newaxis], 0.0, drawable(values))
+                values = np.where(is_skipped[:, np.newaxis], 0.0, values)
             weighted = values * weights[:, np.newaxis]
-            if len(cells) == 1:
-                self._sums[name][marks[0]] += weighted[0]
-            else:
-                np.add.at(self._sums[name], marks, weighted)
+            with np.errstate(invalid="ignore"):  # opposite infinities have no mean
+                if len(cells) == 1:
+                    self._sums[name][marks[0]] += weighted[0]
+                else:
+                    np.add.at(self._sums[name], marks, weighted)
 
     def numbers(self) -> Numbers:
         """Return the numbers of the marks."""
@@ -226,7 +227,7 @@ def as_shares(subject: Subject, entries: Sequence[Numbers], *, is_whole: bool) -
     Raises:
         UserError: A mean is negative.
     """
-    values = np.array([numbers["value"] for numbers in entries])
+    values = drawable([numbers["value"] for numbers in entries])
     for entry, means in zip(subject.entries, values, strict=True):
         if (means < 0).any():
             raise UserError(

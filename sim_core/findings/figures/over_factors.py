@@ -18,9 +18,11 @@ from quorumlab.sim_core.analysis.comparison.sweeps.surface import spans_powers_o
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.axes import (
     Axis,
+    drawable,
     factor_axis,
     has_axis,
 )
+from quorumlab.sim_core.findings.figures.finite import is_infinite
 from quorumlab.sim_core.findings.figures.marks import (
     MarkSums,
     Numbers,
@@ -49,6 +51,7 @@ ALIKE = 1.25
 FEWEST_FOR_A_LINE = 5
 """In a smaller heat map, chance alone often gives one border."""
 MISSING = "×: values are missing"
+MISSING_OR_INFINITE = f"{MISSING} or infinite"
 
 
 class Display(NamedTuple):
@@ -85,12 +88,15 @@ def display_of(subject: Subject) -> Display:
         np.concatenate([numbers[name] for numbers in of_runs])
         for name in ("value", "low", "high", "runs")
     )
+    has_infinity = is_infinite([value, low, high]).any()
+    value, low, high = drawable([value, low, high])
     layout = subject.arrangement.layout
     is_plain = len(subject.entries) == 1 and subject.controls is None
     is_plain = is_plain and not subject.estimate.is_asked
     response = subject.source.response(layout, subject.entries[0].name) if is_plain else None
     has_groups = response is not None and response.groups is not None
     runs = pd.concat([single_runs(subject, entry) for entry in subject.measured])
+    runs = runs[~is_infinite(runs["value"])]
     widths = (high - low)[~np.isnan(high - low)]
     on_intervals = ""
     is_asked = subject.estimate.is_asked
@@ -110,10 +116,12 @@ def display_of(subject: Subject) -> Display:
         [*(entry_means.numbers["value"] for entry_means in means), *dots.values()]
     )
     drawn = with_asked_ends(subject, drawn, np.concatenate([low, high]))
-    axis = axis_of(subject, drawn, runs, is_log=is_log)
+    axis = axis_of(subject, drawable(drawn), runs, is_log=is_log)
     shows_intervals = bool(len(widths)) and not (has_groups or on_intervals)
     on_runs = runs_per_point(sizes)
-    if any(numbers["missing"].any() for numbers in of_runs) or np.isnan(value).any():
+    if has_infinity:
+        on_runs += f"; {MISSING_OR_INFINITE}"
+    elif any(numbers["missing"].any() for numbers in of_runs) or np.isnan(value).any():
         on_runs += f"; {MISSING}"
     return Display(means, axis, shows_intervals, on_intervals, dots, has_groups, on_runs)
 
@@ -173,7 +181,7 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
             on_marks = subject.on_estimate(has_ends=kind != "map" and display.shows_intervals)
     axis = display.axis
     if is_pooled:
-        axis = values_axis(subject, rows["value"].to_numpy(), is_log=axis.scale != "linear")
+        axis = values_axis(subject, drawable(rows["value"]), is_log=axis.scale != "linear")
     elif kind == "curves" and display.dots:
         rows["single_runs"] = [display.dots.get(subject.labels[cell], []) for cell in rows["cell"]]
     factor = arrangement.layout.factors[arrangement.x]
@@ -223,7 +231,7 @@ def _threshold(subject: Subject, rows: pd.DataFrame) -> float | None:
         codes[:, arrangement.x],
     ]
     signs = np.full([indices.max() + 1 for indices in places], np.nan)
-    signs[tuple(places)] = np.sign(rows["value"])
+    signs[tuple(places)] = np.sign(drawable(rows["value"]))
     if not ((signs < 0).any() and (signs > 0).any()):
         return None
     is_positive = np.where(np.isnan(signs), np.nan, signs > 0)
@@ -324,7 +332,7 @@ def _dots(subject: Subject, display: Display) -> pd.DataFrame:
     parts = []
     for place, means in enumerate(display.means):
         rows = subject.rows(np.arange(len(middles)), place).assign(is_pooled=False, **means.numbers)
-        values = means.numbers["value"]
+        values = drawable(means.numbers["value"])
         effects = pd.Series(
             values if arrangement.panels else effects_of(subject, arrangement.x, values)
         )

@@ -13,6 +13,7 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import group_codes
 from quorumlab.sim_core.findings.figures.arrangement import Arrangement
+from quorumlab.sim_core.findings.figures.finite import on_infinity
 from quorumlab.sim_core.findings.figures.marks import Subject, runs_per_point
 from quorumlab.sim_core.findings.figures.point_means import axis_of, cell_means, single_runs
 from quorumlab.sim_core.findings.figures.table import Entry, FigureTable
@@ -88,7 +89,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
         subject.entries,
         y_axis,
         f"{subject.heading} over {subject.source.words.title_of_result(across.name, with_unit=False) or across.name}",
-        subject.all_notes(words, *on_ratios),
+        subject.all_notes(words, *on_ratios, *on_infinity(rows)),
         x_axis,
         shows_intervals=shows_intervals,
     )

@@ -20,6 +20,7 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns, with_values
 from quorumlab.sim_core.analysis.chance import uses_no_randomness
+from quorumlab.sim_core.analysis.clock_times import ClockTimes
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.curves import CARRIED
 from quorumlab.sim_core.analysis.events import Values
@@ -33,6 +34,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures.arrangement import Arrangement
 from quorumlab.sim_core.findings.figures.axes import Axis, number_axis
 from quorumlab.sim_core.findings.figures.each_run import with_lines
+from quorumlab.sim_core.findings.figures.finite import on_infinity
 from quorumlab.sim_core.findings.figures.marks import (
     MarkSums,
     Numbers,
@@ -185,9 +187,11 @@ class TimeCourses:
         """Return a table for each subject, or None if its entries have values at fewer than two steps.
 
         Raises:
-            UserError: A series does not belong to the clock, or shares are negative.
+            UserError: A series does not belong to the clock, the runs have too few times in
+                common, or shares are negative.
         """
         self._expect_of_clock()
+        self._expect_known_values()
         subject = self._subject
         courses = {}
         for table_subject in subjects:
@@ -225,6 +229,23 @@ class TimeCourses:
                 "unknown. Return both as columns of one table, as in {'log': rows}, or use x: step"
             )
 
+    def _expect_known_values(self) -> None:
+        """Refuse to combine points whose uneven times may be a solver's, between which nothing is known."""
+        subject = self._subject
+        times = self._runs.times
+        if self._clock is None or times.are_samples:
+            return
+        if self._has_runs and not (subject.controls or subject.estimate.is_asked):
+            return
+        are_shared = all(map(times.are_shared, _points_of_marks(subject)))
+        if not are_shared and uses_no_randomness(self._records):
+            raise UserError(
+                f"x: a ratio or a mean of several points needs their values at the same {self._clock}, "
+                "but these points report at different times, as a solver with adaptive steps does. "
+                "Let the model report at the same times in all points (for SciPy, with t_eval), or "
+                "draw each point alone, with its factors as color and without relative_to"
+            )
+
     def _grids(self, subject: Subject) -> list[Values]:
         """Return the grid of each entry. A formula without series has all steps of the others."""
         operands = [self._operands[entry.name] for entry in subject.entries]
@@ -255,11 +276,19 @@ class TimeCourses:
         numbers = [self._numbers(course) for course in courses]
         if is_stacked:
             numbers = as_shares(subject, numbers, is_whole=False)
-        rows, is_thinned = _rows(
-            subject, courses, numbers, is_stacked=is_stacked, has_clock=self._clock is not None
-        )
+        times = self._runs.times if self._clock else None
+        rows, is_thinned = _rows(subject, courses, numbers, times, is_stacked=is_stacked)
         if rows[STEP][rows["value"].notna()].nunique() < 2:
-            return None
+            is_cut = times is not None and (self._runs.is_cut or times.are_samples)
+            if not is_cut or (subject.failed and not self._has_runs):
+                return None
+            if not self._has_runs:
+                raise UserError(
+                    f"x: fewer than two values of {self._clock} have a result of all runs of a curve "
+                    "and of its control. A run counts only from its first row to its last one. Let "
+                    "the model log its state at the start and at a common end, or draw single runs "
+                    "with kind: runs, and without relative_to or an estimator"
+                )
         rows["place"] = rows[STEP] if self._clock else source.time.at(rows[STEP])
         if self._clock is None:
             rows[STEP] = rows[STEP].astype(int)
@@ -298,6 +327,7 @@ class TimeCourses:
         extra_notes |= dict.fromkeys(self._on_clock(len(courses[0].grid)) if self._clock else ())
         extra_notes |= dict.fromkeys(note for note, holds in conditions.items() if holds)
         extra_notes |= dict.fromkeys(subject.on_lacking_ends(rows) if has_room else ())
+        extra_notes |= dict.fromkeys(on_infinity(rows))
         if is_total and y_axis.is_titled:
             extra_notes["the values are totals up to each step"] = None
         if subject.failed:
@@ -321,18 +351,20 @@ class TimeCourses:
             number_axis(across, rows["place"].to_numpy(float), is_log="x" in subject.log),
             shows_intervals=has_intervals,
             clock=self._clock,
+            has_stairs=times is not None and not times.are_samples,
             named_steps=tuple((source.time.at(step), named[step]) for step in shown),
         )
         return with_lines(table, subject, self._runs, courses) if self._has_runs else table
 
     def _on_clock(self, n_times: int) -> Iterator[str]:
         runs = self._runs
-        yield "each value lasts until the next event, or until the curve ends"
+        if not runs.times.are_samples:
+            yield "each value lasts until the next event, or until the curve ends"
         if runs.is_cut:
             yield "a curve covers only the times that all its runs have reached"
         if runs.n_with_events < len(self._records):
             yield f"runs without an event are left out: {len(self._records) - runs.n_with_events:,}"
-        if not runs.has_all_times:
+        if not runs.times.is_complete:
             yield f"sampled at {n_times:,} even times, so a shorter state can be missed"
 
     def _numbers(self, course: Course) -> Numbers:
@@ -362,25 +394,40 @@ class TimeCourses:
         return f"{median}, and the central 50 % and 95 % of the runs" if has_intervals else median
 
 
+def _points_of_marks(subject: Subject) -> list[set[str]]:
+    """Return the labels of the points that each mark is computed from, with their controls."""
+    points: list[set[str]] = [set() for _ in subject.arrangement.first_cells]
+    for labels in (subject.labels, *([subject.controls.labels] if subject.controls else [])):
+        for mark, label in zip(subject.arrangement.marks, labels, strict=True):
+            points[mark].add(label)
+    return points
+
+
 def _rows(
     subject: Subject,
     courses: Sequence[Course],
     numbers: Sequence[Numbers],
+    times: ClockTimes | None,
     *,
     is_stacked: bool,
-    has_clock: bool,
 ) -> tuple[pd.DataFrame, bool]:
     """Return the rows of all curves, and whether any curve has been thinned."""
     first_cells = subject.arrangement.first_cells
     max_steps = steps_per_curve(len(first_cells) * len(courses), MAX_STEPS, MAX_ROWS)
     parts = []
     is_thinned = False
+    points = _points_of_marks(subject)
     for place, (course, entry_numbers) in enumerate(zip(courses, numbers, strict=True)):
         marks, is_neutral = theory_once(subject, subject.entries[place], entry_numbers["value"])
         kept = []
-        positions = np.arange(len(course.grid), dtype=float) if has_clock else course.grid
         for mark in marks:
-            steps = with_values(entry_numbers["value"][mark], positions)
+            values = entry_numbers["value"][mark]
+            if times is None:
+                steps = with_values(values, course.grid)
+            else:
+                labels = () if subject.entries[place].is_theory else points[mark]
+                own = np.flatnonzero(times.of_curve(labels, course.grid))
+                steps = own[with_values(values[own], np.arange(len(own), dtype=float))]
             layers = (
                 numbers if is_stacked else [entry_numbers]
             )  # the layers of a stack need the same steps

@@ -1,7 +1,8 @@
 """The numbers of an entry at each step, one cell at a time.
 
-A formula such as `ill / size` is computed for each run and step, after final values have been carried
-forward and before any mean is taken. A formula of the settings and `step` alone is computed once for each
+A formula such as `ill / size` is computed for each run, before any mean is taken. Over steps, final values
+are carried forward first. Over a clock, the formula is computed on the run's own rows, and only its result
+is aligned, since `x - exp(-t)` must not join an old `x` with the `t` of another run. A formula of the settings and `step` alone is computed once for each
 point. `relative_to` divides the finished means, as it does over a factor.
 
 The steps of all runs may not fit into memory, so only sums are kept of a point's runs. There are
@@ -21,7 +22,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.aligned_runs import AlignedRuns, Batch
 from quorumlab.sim_core.analysis.bands import LEVELS
-from quorumlab.sim_core.analysis.estimates import Estimate, relative
+from quorumlab.sim_core.analysis.estimates import Estimate, percentiles_of, relative
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.intervals import Samples
 from quorumlab.sim_core.analysis.per_draw import has_several_seeds
@@ -31,6 +32,7 @@ from quorumlab.sim_core.analysis.run_formulas import setting_of
 from quorumlab.sim_core.analysis.running_sums import Curve, RunningSums
 from quorumlab.sim_core.config.figures import STEP
 from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, drawable
+from quorumlab.sim_core.findings.figures.finite import is_infinite
 from quorumlab.sim_core.findings.figures.marks import (
     UNBOUNDED,
     ZERO_CONTROL,
@@ -70,6 +72,8 @@ class _PointRuns:
     def __init__(self, n_places: int, controls: Mapping[str, _PointRuns], *, keeps: bool) -> None:
         self._sums = RunningSums(MAX_DRAWN)
         self._sums.add_complete(np.full((1, n_places), np.nan))  # a point may have no runs
+        self._infinite = np.zeros((2, n_places))
+        """The number and the total of the values that the sums leave out."""
         self._controls = controls
         self._pairs = {label: [RunningSums() for _ in range(3)] for label in controls}
         self._keeps = keeps
@@ -77,12 +81,16 @@ class _PointRuns:
 
     def add(self, seeds: Sequence[Seed], values: Values) -> None:
         self._sums.add_complete(values)
+        is_beyond = is_infinite(values)
+        if is_beyond.any():
+            with np.errstate(over="ignore", invalid="ignore"):  # opposite infinities have no mean
+                self._infinite += is_beyond.sum(axis=0), values.sum(axis=0, where=is_beyond)
         if self._keeps:
             self.runs.update(zip(seeds, values, strict=True))
         lacking = np.full(values.shape[1], np.nan)
         for label, control in self._controls.items():
             control_values = np.array([control.runs.get(seed, lacking) for seed in seeds])
-            differences = values - control_values
+            differences = drawable(values) - drawable(control_values)
             is_pair = ~np.isnan(differences)
             for sums, samples in zip(
                 self._pairs[label], (values, control_values, differences), strict=True
@@ -91,8 +99,18 @@ class _PointRuns:
 
     @cached_property
     def curve(self) -> Curve:
-        """The means, once all runs have been added."""
-        return self._sums.curve(is_carried=False)
+        """The means, once all runs have been added. An infinite run makes its mean infinite."""
+        curve = self._sums.curve(is_carried=False)
+        n_infinite, total = self._infinite
+        if not n_infinite.any():
+            return curve
+        n = curve.n + n_infinite
+        return curve._replace(
+            n=n,
+            mean=np.where(n_infinite > 0, divided(total, n), curve.mean),
+            sd=np.where(n_infinite > 0, np.nan, curve.sd),
+            are_events=False,
+        )
 
     def pairs(self, control: str) -> Pairs:
         curves = [sums.curve(is_carried=False) for sums in self._pairs[control]]
@@ -106,15 +124,8 @@ class _PointRuns:
 
     def percentiles(self) -> Values:
         """Return the `LEVELS` of the runs as `[5, n_places]`."""
-        percentiles = np.full((len(LEVELS), len(self.curve.n)), np.nan)
-        if self.runs:
-            values = np.array(list(self.runs.values()))
-            is_whole = ~np.isnan(values).any(axis=0)
-            is_partial = ~is_whole & ~np.isnan(values).all(axis=0)
-            percentiles[:, is_whole] = np.percentile(values[:, is_whole], LEVELS, axis=0)
-            if is_partial.any():  # this function is much slower
-                percentiles[:, is_partial] = np.nanpercentile(values[:, is_partial], LEVELS, axis=0)
-        return percentiles
+        runs = list(self.runs.values()) or [np.full(len(self.curve.n), np.nan)]
+        return percentiles_of(np.array(runs), LEVELS)
 
 
 def add_theory(subject: Subject, course: Course, clock: str | None) -> None:
@@ -229,7 +240,7 @@ def formula_values(
             settings = (setting_of(run, name) for run in batch.records)
             numbers = [value if isinstance(value, int | float) else np.nan for value in settings]
             operands[name] = np.array(numbers, dtype=float)[:, np.newaxis]
-    return drawable(evaluated(course.formula, operands, (len(batch.records), len(grid))))
+    return evaluated(course.formula, operands, (len(batch.records), len(grid)))
 
 
 class _Reader:
@@ -291,8 +302,16 @@ class _Reader:
         yield from ((label, empty(label)) for label in unread)
 
     def _values(self, course: Course, batch: Batch) -> Values:
-        series = {name: self._runs.values(batch, name, course.grid) for name in course.series}
-        return formula_values(course, batch, course.grid, series, self._runs.clock)
+        runs = self._runs
+        if runs.clock is None:
+            series = {name: runs.values(batch, name, course.grid) for name in course.series}
+            return formula_values(course, batch, course.grid, series, None)
+        own_rows = []
+        for row in range(len(batch.records)):
+            run = batch.rows(slice(row, row + 1))
+            times, series = runs.alone(run, course.series)
+            own_rows.append((times, formula_values(course, run, times, series, runs.clock)[0]))
+        return runs.held(batch.label, own_rows, course.grid)
 
     def _add_draws(
         self, point: _PointRuns, batch: Batch, values: Values, waiting: dict[Seed, list[Values]]
@@ -304,4 +323,6 @@ class _Reader:
             if len(waiting[draw]) == self._seeds_per_draw[run.label, run.draw]:
                 rows = np.array(waiting.pop(draw))
                 n_values = (~np.isnan(rows)).sum(axis=0)
-                point.add([draw], divided(np.nansum(rows, axis=0), n_values)[np.newaxis])
+                with np.errstate(over="ignore", invalid="ignore"):
+                    means = divided(np.nansum(rows, axis=0), n_values)
+                point.add([draw], means[np.newaxis])

@@ -6,6 +6,7 @@ computes the other estimators and error bars. Nothing is averaged here.
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -21,7 +22,7 @@ from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.findings.figures.axes import MAX_DRAWN, Axis, drawable
+from quorumlab.sim_core.findings.figures.axes import Axis, drawable
 from quorumlab.sim_core.findings.figures.marks import UNBOUNDED, ZERO_CONTROL, Subject, settings_of
 from quorumlab.sim_core.findings.figures.table import Entry
 from quorumlab.sim_core.findings.figures.values import evaluated, formula_of, values_of
@@ -62,12 +63,12 @@ def cell_means(subject: Subject, entry: Entry) -> CellMeans:
         numbers |= relative(numbers, divisors, estimate)
         return CellMeans(numbers, [ZERO_CONTROL] if (divisors == 0).any() else [])
     samples, of_controls = (
-        Samples(*(_column(means, point_labels, field) for field in ("n", "mean", "sd")))
+        Samples(*(drawable(_column(means, point_labels, field)) for field in ("n", "mean", "sd")))
         for point_labels in (labels, controls)
     )
     ratios = ratios_of(samples, of_controls, _pairs(subject, entry.name, controls))
     is_control = np.array(labels) == np.array(controls)
-    numbers["value"] = ratios.value
+    numbers["value"] = divided(numbers["value"], _column(means, controls, "mean"))
     numbers["low"] = np.where(is_control, np.nan, ratios.low)
     numbers["high"] = np.where(is_control, np.nan, ratios.high)
     notes = {
@@ -111,11 +112,11 @@ def axis_of(subject: Subject, values: Values, runs: pd.DataFrame, *, is_log: boo
 
 def _has_value(run: RunRecord, metric: str) -> bool:
     value = run.metrics.get(metric)
-    return run.state == State.FINISHED and value is not None and abs(value) < MAX_DRAWN
+    return run.state == State.FINISHED and value is not None and not math.isnan(value)
 
 
 def _column(means: Mapping[str, Interval], labels: Sequence[str], field: str) -> Values:
-    return drawable(np.array([getattr(means[label], field) for label in labels], dtype=float))
+    return np.array([getattr(means[label], field) for label in labels], dtype=float)
 
 
 def _of_theory(subject: Subject, entry: Entry) -> CellMeans:

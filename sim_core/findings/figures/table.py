@@ -58,7 +58,7 @@ class FigureTable:
     - `is_pooled`: whether the mark has several points,
     - `is_neutral`: whether it is a theory that holds for all colours,
     - over time, `step`, and `place` for its position on the axis,
-    - `value`, `low`, `high` and `runs`. Undefined numbers are NaN,
+    - `value`, `low`, `high` and `runs`. Undefined numbers are NaN, and infinite ones are kept,
     - the columns of the kind, such as `q1` and `q3` of a box.
     """
     arrangement: Arrangement
@@ -78,7 +78,9 @@ class FigureTable:
     shows_groups: bool = False
     """Whether the runs form two groups, so that the single runs say more than their mean."""
     clock: str | None = None
-    """The series on the horizontal axis, if it is a model's own clock. Values then last until the next."""
+    """The series on the horizontal axis, if it is a model's own clock."""
+    has_stairs: bool = False
+    """Whether the clock has the times of events, so that each value lasts until the next."""
     run_rows: pd.DataFrame | None = None
     """With `kind: runs`, rows like `rows` for the single runs, with their `replicate`."""
     quantities: str = ""

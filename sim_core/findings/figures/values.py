@@ -23,7 +23,6 @@ from quorumlab.sim_core.analysis.run_formulas import (
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.analysis.state_counts import count_names
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.figures.axes import drawable
 from quorumlab.sim_core.findings.figures.table import Entry
 from quorumlab.sim_core.metrics.arithmetic import Formula, FormulaError, Undefined, parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH
@@ -175,7 +174,7 @@ def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
     """Return the columns `label` and `value`, with a row per run, or per measurement that runs share."""
     runs = per_measurement(runs, metric)
     values = np.array([run.metrics.get(metric) for run in runs], dtype=float)
-    return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
+    return pd.DataFrame({"label": [run.label for run in runs], "value": values})
 
 
 def what_it_is(name: str, runs: Sequence[RunRecord], is_last_value: Callable[[str], bool]) -> str:

@@ -17,6 +17,7 @@ from matplotlib.figure import Figure
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures.axes import Axis, factor_axis
+from quorumlab.sim_core.findings.figures.finite import finite
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.plotting import panels, scales
 from quorumlab.sim_core.findings.plotting.keys import add_legend
@@ -98,16 +99,17 @@ def _fill(
     is_own: bool,
 ) -> float:
     """Draw all panels and their keys. Return the inches that legends take above the panels."""
-    looks = [Looks(table) for table in tables]
+    looks = [Looks(finite(table)) for table in tables]
     blocks = [
         [index for index, slot in enumerate(slots) if slot.table == table_index]
         for table_index in range(len(tables))
     ]
-    for table_looks, block in zip(looks, blocks, strict=True):
+    for table, table_looks, block in zip(tables, looks, blocks, strict=True):
         _draw_table(
             figure,
             [all_axes[index] for index in block],
             [slots[index] for index in block],
+            table,
             table_looks,
             size,
         )
@@ -138,6 +140,7 @@ def _draw_table(
     figure: Figure,
     all_axes: Sequence[Axes],
     slots: Sequence[Slot],
+    whole: FigureTable,
     looks: Looks,
     size: tuple[float, float],
 ) -> None:
@@ -164,7 +167,7 @@ def _draw_table(
         panels.label(axes, slot, table, slots, size)
         _keep_fonts(axes)
         new = [artist for artist in axes.get_children() if artist not in before]
-        note_description(axes, table, new)
+        note_description(axes, whole, new)
     if shades is None:
         _set_limits(all_axes[0], table)
         scales.fit_logarithmic_ticks(all_axes[0].yaxis, size[1])

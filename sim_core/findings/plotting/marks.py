@@ -168,7 +168,7 @@ def _label(words: str) -> str:
 
 
 def _steps(table: FigureTable) -> dict[str, Any]:
-    return {"drawstyle": "steps-post"} if table.clock or table.kind == "ecdf" else {}
+    return {"drawstyle": "steps-post"} if table.has_stairs or table.kind == "ecdf" else {}
 
 
 def _dots(axes: Axes, x: Any, y: Any, look: Look, size: float | None, opacity: float = 1) -> None:
@@ -199,7 +199,7 @@ def _error_bars(axes: Axes, x: Values, low: Values, high: Values, colour: Any) -
 def _band(panel: Panel, x: Values, low: Values, high: Values, colour: Any) -> None:
     opacity = min(0.22, 0.8 / max(1, len(panel.looks.legend[1])))
     if not np.isnan(low).all():
-        step = "post" if panel.table.clock else None
+        step = "post" if panel.table.has_stairs else None
         panel.axes.fill_between(x, low, high, step=step, color=colour, alpha=opacity, linewidth=0)
     lone = without_neighbour(low)
     _error_bars(panel.axes, x[lone], low[lone], high[lone], colour)
@@ -309,7 +309,7 @@ def _bars(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
 def _areas(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
     if (rows["value"] > 0).any():
         style = {"label": _label(curve.look.label), **fill_of(curve.look)}
-        style["step"] = "post" if panel.table.clock else None
+        style["step"] = "post" if panel.table.has_stairs else None
         panel.axes.fill_between(rows["place"], rows["bottom"], rows["top"], **style)
 
 
@@ -320,6 +320,13 @@ def box_of(look: Look) -> dict[str, Any]:
 
 
 def _boxes(panel: Panel, rows: pd.DataFrame, curve: Curve) -> None:
+    medians = rows[rows["q1"].isna() & rows["value"].notna()]
+    rows = rows.dropna(subset="q1")
+    if len(medians):
+        look = curve.look._replace(marker="o", label="_runs" if len(rows) else curve.look.label)
+        _dots(panel.axes, panel.x(medians, curve, whole=0.8), medians["value"], look, size=5)
+    if not len(rows):
+        return
     names = {"value": "med", "low": "whislo", "high": "whishi", "outliers": "fliers"}
     line = {"color": "black", "linewidth": THIN}
     dots = {

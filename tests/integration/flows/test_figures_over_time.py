@@ -124,8 +124,8 @@ def test_each_series_has_its_own_length_and_keeps_its_peak():
 def test_each_value_lasts_until_the_next_event():
     done = run("shop", parameters={"seed": [0, 1]})
     data = done.plot(x="log.time", y="log.queue").data
-    # The second run begins at 2. From then on, the runs have 20, 20, 30 and 1, 11, 11.
-    assert data[["step", "mean"]].to_numpy().tolist() == [[2, 10.5], [3, 15.5], [4, 20.5]]
+    # The second run lasts from 2 to 3. At these times, the runs have 20, 20 and 1, 11.
+    assert data[["step", "mean"]].to_numpy().tolist() == [[2, 10.5], [3, 15.5]]
     with pytest.raises(UserError, match=r"stays has another length than log\.time"):
         done.plot(x="log.time", y="stays")
     # A series that falls is no clock, whatever its name.
