@@ -9,7 +9,7 @@ import quorumlab
 from tests.support.commands.projects import ran, write
 from tests.support.model_oracle.cases import seed_of
 
-# No checkpoint holds the environment. Only a cap that binds uses what is counted there.
+# No checkpoint notices a private variable of Python. Only a cap that binds uses what is counted there.
 TOWN = """
     import os, random
 
@@ -20,7 +20,7 @@ TOWN = """
 
         def step(self):
             self.day += 1
-            os.environ["DAYS"] = os.environ.get("DAYS", "") + "x"
+            os._days = getattr(os, "_days", "") + "x"
             rent = 10 + self.rng.random()
             if rent > self.cap:
                 self.relief += (rent - self.cap) * DAYS
@@ -30,7 +30,7 @@ TOWN = """
         def metrics(self):
             return {"relief": self.relief, "cap": self.cap}
 """
-HIDDEN = 'len(os.environ["DAYS"])'
+HIDDEN = "len(os._days)"
 SWEEP = ("-m", "--model", "town.py:Town", "intervention.step=8", "check_seed=false")
 DIFFERS = "A warm-up is not shared, because a run that started from it ended with relief"
 

@@ -103,7 +103,7 @@ HELD = {
     "nothing": ("", "0"),
     "a generator": ("self.days = (n % 3 for n in range(10**6))", "next(self.days)"),
     "an open file": ("self.log = open(os.devnull, 'w')", "0"),
-    "hidden state": ("os.environ['DAY'] = '0'", "int(os.environ['DAY'])"),
+    "hidden state": ("os._day = '0'", "int(os._day)"),
 }
 """The first can be saved, and the next two cannot. The last is saved, and its followers go astray."""
 
@@ -292,7 +292,7 @@ class Study(NamedTuple):
         holds, uses = HELD[self.holds]
         after = COLLECT if self.kind == "mesa last" else "pass"
         if self.holds == "hidden state":
-            after += "; os.environ['DAY'] = str(self.t)"
+            after += "; os._day = str(self.t)"
         return SOURCE.format(
             **(OF_MESA if self.is_mesa else OF_A_CLASS),
             end=f"self.own.randint(2, {self.steps})" if self.stops_early else 10**6,

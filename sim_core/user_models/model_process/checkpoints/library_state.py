@@ -287,12 +287,17 @@ class _Walk:
         if hasattr(kind, "__array_interface__") and value.dtype.kind != "O":
             return [*parts, value.shape, hashlib.sha256(value.tobytes()).hexdigest()]
         is_known = _is_known(package_of(value))
-        if is_known or kind.__reduce__ is not object.__reduce__:  # as a subclass of `random.Random`
+        if is_known or _has_own_pickle(kind):
             with suppress(Exception):  # it cannot be pickled, so only its references can be read
                 return [*([kind] if is_known else parts), *_reduced(value)]
         if is_known:
             parts += (each for each in gc.get_referents(value) if type(each) is not dict)
         return parts
+
+
+def _has_own_pickle(kind: Any) -> bool:
+    """A subclass of `random.Random`, for example, has state that is no attribute."""
+    return kind.__reduce__ is not object.__reduce__
 
 
 def _reduced(value: Any) -> list[Any]:

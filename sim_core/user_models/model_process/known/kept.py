@@ -41,7 +41,7 @@ class KeptLibraries:
         self._namespaces = Namespaces()
         self._record(self.names)
         # No public hook runs after an import. Each import of a new module calls this function.
-        machinery: Any = importlib._bootstrap  # type: ignore[attr-defined]  # noqa: SLF001
+        machinery: Any = importlib._bootstrap  # noqa: SLF001
         self._load = machinery._find_and_load  # noqa: SLF001
         machinery._find_and_load = self._import  # noqa: SLF001
 

@@ -151,8 +151,8 @@ OBSTACLES = {
 """By a part of its warning: a model, and the changes that follow the advice."""
 STARTED_OVER = {
     "outside the model": {
-        "init": "os.environ['N'] = ''",
-        "step": "os.environ['N'] += 'x'; self.x += len(os.environ['N'])",
+        "init": "os._n = ''",
+        "step": "os._n += 'x'; self.x += len(os._n)",
     },
     "outside save() and load()": {
         "more": "def save(self): return b''\n    def load(self, state): pass"
@@ -236,8 +236,8 @@ def test_run_that_starts_over_and_fails_has_not_resumed():
 
 def test_each_resume_is_checked_although_the_first_snapshot_held():
     model(
-        init="os.environ['N'] = ''",
-        step="os.environ['N'] += 'x' * (self.day > 5); self.x += len(os.environ['N'])",
+        init="os._n = ''",
+        step="os._n += 'x' * (self.day > 5); self.x += len(os._n)",
     )
     record = extended()
     assert "started over" in record.details["warnings"][0]
