@@ -14,7 +14,8 @@ from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
-from quorumlab.sim_core.user_models.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
+from quorumlab.sim_core.user_models.detection.seeds import SET_PER_REPLICATE
+from quorumlab.sim_core.user_models.seed_names import SEED_NAMES
 
 if TYPE_CHECKING:
     import pandas as pd

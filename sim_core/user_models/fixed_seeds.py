@@ -9,7 +9,7 @@ A fixed seed has a *place*: a key such as `parameters.layout_seed`, or a line su
     [land.py:7]     kept at these places, and replaced at all others
 
 Parameters are replaced here, so that commands and compiled code get the new seeds too. The model's process
-replaces the seeds of lines (`model_process/calling/seed_calls.py`).
+replaces the seeds of lines (`model_process/seed_calls.py`).
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from typing import Any
 
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.user_models.binding import FURTHER_PLACES, LIKE_A_SEED
-from quorumlab.sim_core.user_models.detection.seeds import has_usual_name
-from quorumlab.sim_core.user_models.model_process.calling.seed_calls import varied
 from quorumlab.sim_core.user_models.model_process.nested import with_values
 from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.model_process.seed_calls import varied
 from quorumlab.sim_core.user_models.parameters import LITERAL, leaves, with_literals
+from quorumlab.sim_core.user_models.seed_names import has_usual_name
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
 Stored = Mapping[str, Any]

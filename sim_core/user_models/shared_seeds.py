@@ -8,7 +8,7 @@ for the setting `fixed_seeds` (`fixed_seeds.py`). A shared seed shows in two way
 - `in_settings`: a parameter is named like a seed, at any depth, and has the same value in all replicates.
   This also covers commands and compiled code.
 - `in_runs`: a line gives a generator the same seed in all replicates. Each run of a Python model notes
-  such seeds in its details (`model_process/calling/seed_notes.py`). A trial gets these notes before the
+  such seeds in its details (`model_process/seed_notes.py`). A trial gets these notes before the
   runs (`trials/seeds.py`), and `tasks/shared_seeds.py` looks at those of the runs themselves.
 
 Both work on stored values, because experiments share runs: one run may be the only replicate in one
@@ -26,8 +26,8 @@ from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, P
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.fixed_seeds import parameters_of, seeds_in_parameters
-from quorumlab.sim_core.user_models.model_process.calling.seed_notes import CALLED_FROM
 from quorumlab.sim_core.user_models.model_process.nested import with_values
+from quorumlab.sim_core.user_models.model_process.seed_notes import CALLED_FROM
 from quorumlab.sim_core.user_models.parameters import leaves
 
 Notes = Mapping[str, Sequence[Any]]

@@ -35,31 +35,20 @@ from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Kind
 from quorumlab.sim_core.user_models.editing import value_at
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.parameters import leaves, with_literals
+from quorumlab.sim_core.user_models.seed_names import (
+    PLAIN_NAMES,
+    RESERVED_SEEDS,
+    has_usual_name,
+    plain_name,
+)
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.signatures import names_of, paths
 
-RESERVED_SEEDS = ("rng", "seed", "random_state")
-SEED_NAMES = (
-    *RESERVED_SEEDS, "random_seed", "rng_seed", "rand_seed", "rnd_seed", "rseed", "seed_value", "seed_val",
-    "seed_number", "main_seed", "master_seed", "base_seed", "sim_seed", "model_seed", "random_no_set",
-    "random_number_set", "random_number_seed", "prng",
-)  # fmt: skip
-"""Parameter names for the seed, in order of preference. Case and underscores do not matter."""
-PLAIN_NAMES = [name.replace("_", "") for name in SEED_NAMES]
 REPLICATE_NAME = re.compile(r"(rep|replicate|replication|run|trial)(_?(no|num|number|id|index))?")
 """Such a parameter takes the seed if the model's code makes a seed of it."""
 SET_PER_REPLICATE = (
     f"the seed is set per replicate. To choose the seeds, list them, as in {EXAMPLE}"
 )
-
-
-def has_usual_name(path: str) -> bool:
-    """Return whether the last part of a dotted name is one of the `SEED_NAMES`."""
-    return _plain_name(path) in PLAIN_NAMES
-
-
-def _plain_name(path: str) -> str:
-    return path.rpartition(".")[2].replace("_", "").lower()
 
 
 class SeedGuess:
@@ -155,7 +144,7 @@ class SeedGuess:
         for path, owner in self._owners.items():
             name = path.rpartition(".")[2]
             if has_usual_name(path):
-                yield path.count("."), PLAIN_NAMES.index(_plain_name(path)), path
+                yield path.count("."), PLAIN_NAMES.index(plain_name(path)), path
             elif name in owner.get("generators", ()) or (
                 REPLICATE_NAME.fullmatch(name) and name in seed_words
             ):

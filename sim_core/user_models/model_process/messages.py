@@ -62,7 +62,7 @@ class Request(TypedDict, total=False):
     seeding: str
     is_seed_passed: bool
     is_seed_given: bool  # by `experiment.seeds`
-    handed_seeds: list[int]  # for these two, see `calling.seed_calls`
+    handed_seeds: list[int]  # for these two, see `seed_calls`
     kept_seeds: list[str] | None
     # Checkpoints
     saves: bool
@@ -116,7 +116,7 @@ class Response(TypedDict, total=False):
     empty_tables: list[str]
     mesa_seed: int | None
     draws_nothing: bool  # also in a checkpoint; see `draws`
-    own_seeds: Values  # see `calling.seed_notes`
+    own_seeds: Values  # see `seed_notes`
     has_unseeded: bool  # whether a generator without a seed has got one
     warnings: list[Any]
     opened: Values  # the files that it has used, see `opened.report`

@@ -27,12 +27,11 @@ from textwrap import indent
 from types import ModuleType
 from typing import NamedTuple
 
-from quorumlab.sim_core.user_models.model_process import protocol
+from quorumlab.sim_core.user_models.model_process import protocol, seed_calls
 from quorumlab.sim_core.user_models.model_process.calling import (
     intervention,
     named_modules,
     reporters,
-    seed_calls,
 )
 from quorumlab.sim_core.user_models.model_process.reading import (
     cell_rules,

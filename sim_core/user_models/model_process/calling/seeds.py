@@ -22,7 +22,7 @@ With *shared* seeding, all generators do get the run's seed. That is for a seed 
 that no parameter takes, and such a run fails if it draws from twins. It is also for the replay of a run
 from before 0.3.0, which does not fail, because it only shows what was stored.
 
-The generators that the model seeds itself, or makes without a seed, are the matter of `seed_calls.py`.
+The generators that the model seeds itself, or makes without a seed, are the matter of `../seed_calls.py`.
 """
 
 from __future__ import annotations
@@ -41,9 +41,9 @@ from ..messages import Request, Response
 from ..nested import with_values
 from ..protocol import Unusable, Values
 from ..reading.mesa_names import expect_model_in_its_module
+from ..seed_calls import WATCHED, seed_calls
+from ..seed_notes import NOTES
 from .arguments import Make, make_object
-from .seed_calls import WATCHED, seed_calls
-from .seed_notes import NOTES
 
 PLAIN = ("random", "numpy.random")
 """The generators that get the run's seed if the model does not."""

@@ -43,7 +43,6 @@ from typing import IO, Any
 from .. import opened
 from ..calling.intervention import Intervention, function_in
 from ..calling.loading import own_modules
-from ..calling.seed_notes import restore_calls, saved_calls
 from ..calling.stepping import Stepper
 from ..forking import output_of_fork
 from ..generators import generator_states, set_generator_states, state_of
@@ -52,6 +51,7 @@ from ..messages import Request, Response
 from ..protocol import FIRST_CHECKPOINT_SECONDS, Unusable, Values, doubt
 from ..reading.collections_log import DATA
 from ..reading.collectors import collectors_of
+from ..seed_notes import restore_calls, saved_calls
 from ..system.processes import seconds_of_children
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address

@@ -1,4 +1,4 @@
-"""Begin a run, only to see which seeds it gives to generators (`calling/seed_notes.py`).
+"""Begin a run, only to see which seeds it gives to generators (`seed_notes.py`).
 
 A function or a script cannot be asked for a few steps. So the run begins in a child process, which reports
 its notes and exits when its time is up, or just before it would do something that outlasts it. No
@@ -15,10 +15,10 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Any, NoReturn
 
-from ..calling.seed_notes import NOTES
 from ..forking import exit_code_of, start_fork
 from ..messages import Response
 from ..protocol import Values
+from ..seed_notes import NOTES
 from ..system.descriptors import is_readable
 
 PROCESSOR_SECONDS = 0.25

@@ -83,7 +83,7 @@ def test_seed_that_is_a_share_keeps_its_value_and_can_be_swept():
 
 
 def test_seed_parameter_and_further_seeds_choose_what_gets_a_seed():
-    found = ran("--model", "m.py:streams", "seed_parameter=world")
+    found = ran("--model", "m.py:streams", "seed_parameter=world", "fixed_seeds=keep")
     assert [found.values(name) for name in ("seed", "world")] == [[0, 0], list(SEEDS)]
     assert found.binding["seed"] == "parameter `world`"
     found = ran("--model", "m.py:streams", "further_seeds=[weather]")

@@ -46,7 +46,7 @@ TAKING_32_BITS = ("numpy.random.seed", "numpy.random.RandomState")
 SEED_KEYWORDS = ("seed", "a", "entropy", "key")
 SEED_WORD = re.compile(r"seed|random_?state|rng", re.IGNORECASE)
 CELL_HEADING = re.compile(r"# cell (\d+)\n")
-"""What `notebooks.python_of` writes above each cell."""
+"""What `calling.notebooks.python_of` writes above each cell."""
 MAX_CALLERS = 3
 """Lines that tell calls apart. A helper such as `make_generator(seed)` has one line, and several callers."""
 MAX_SEARCHED = 200
@@ -78,7 +78,7 @@ def plain_seed(given: Any) -> Any:
     """Return a seed as an integer, a list or a string. Return None for an object such as a generator."""
     if isinstance(given, (float, str, bytes, bytearray)):
         return given
-    if isinstance(given, (list, tuple, range)) or getattr(given, "ndim", 0):
+    if isinstance(given, (list, tuple, range)) or getattr(given, "ndim", 0) > 0:
         parts = [plain_seed(each) for each in given]
         return parts if all(isinstance(each, (int, list)) for each in parts) else None
     return operator.index(given) if hasattr(given, "__index__") else None

@@ -5,7 +5,7 @@ The notes have the first few seeds of each *site*, which is the line of the call
     {"shop.py:7": [42], "tools.py:3 < shop.py:12": [996108455]}
 
 `random.seed(42)` at the top of a module is noted only if the import draws from that generator afterwards.
-Otherwise it has no effect, since the global generators are seeded again after the import (`seeds.py`).
+Otherwise it has no effect, since the global generators are seeded again after the import (`calling/seeds.py`).
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from ..generators import GENERATORS, state_of
-from ..protocol import Values
+from .generators import GENERATORS, state_of
+from .protocol import Values
 from .seed_calls import OF_GLOBAL_GENERATORS, hashed, seed_calls
 
 CALLED_FROM = " < "
