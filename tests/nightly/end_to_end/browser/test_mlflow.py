@@ -36,6 +36,7 @@ SWEEP = (
     "-m",
     "--model",
     "town.py:Town",
+    "simulation.steps=100",
     "parameters.spending=0.1,0.3,0.9",
     "parameters.traders=40,80",
     "experiment.replicates=5",

@@ -121,7 +121,9 @@ def test_data_recorder_of_mesa(package_index, tmp_path):
 def test_annotation_that_python_3_14_does_not_evaluate(name):
     python = python_from(14)
     write({"m.py": ANNOTATED})
-    found = ran("--model", f"m.py:{name}", "--python", python, "parameters.a=2")
+    found = ran(
+        "--model", f"m.py:{name}", "--python", python, "parameters.a=2", "simulation.steps=1"
+    )
     assert found.values("y") == [2 * random.Random(seed).random() for seed in SEEDS]
     expect_repeatable(found, python)
 
