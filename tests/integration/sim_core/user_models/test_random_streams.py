@@ -132,7 +132,9 @@ def results(runs):
 def test_mesa_queue_with_two_generators_waits_as_theory_says(project, name):
     """Pollaczek and Khinchine: the mean of the squared treatment over twice the idle share."""
     for minutes in (0.5, 0.8):
-        runs = project.runs(f"clinic.py:{name}", f"parameters.minutes={minutes}")
+        runs = project.runs(
+            f"clinic.py:{name}", f"parameters.minutes={minutes}", "simulation.steps=100"
+        )
         expected = (4 * minutes**2 / 3) / (2 * (1 - minutes))
         assert mean(run.metrics["wait"] for run in runs) == pytest.approx(expected, rel=0.06)
 
