@@ -66,7 +66,7 @@ def shared(done):
 def test_lost_state_gives_no_wrong_number_wherever_the_policies_with_an_effect_stand(caps):
     write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
     done = sweep(caps)
-    assert any(DIFFERS in warning for warning in done.warnings)
+    assert DIFFERS in done.said
     # The user's folder has one right row of each run, and none of the check.
     rows = [f"{seed_of(1, r)} {cap} {by_hand(r, cap)}" for cap in caps for r in (0, 1)]
     assert sorted(Path("log.txt").read_text().splitlines()) == sorted(rows)
@@ -92,7 +92,7 @@ def test_warm_up_of_an_earlier_experiment_is_checked_too():
     sweep((50,))
     later = sweep((5,))
     assert shared(later) == 0
-    assert any(DIFFERS in warning for warning in later.warnings)
+    assert DIFFERS in later.said
 
 
 def test_sound_warm_up_is_shared_and_an_experiment_checks_it_only_once():
@@ -105,9 +105,9 @@ def test_sound_warm_up_is_shared_and_an_experiment_checks_it_only_once():
 def test_run_that_fails_only_from_the_saved_warm_up_is_simulated_from_its_start():
     failing = f"* range(9, 99)[{HIDDEN} - 9 if {HIDDEN} > 8 else 99]"
     write({"town.py": TOWN.replace("* DAYS", failing)})
-    (warning,) = sweep((5, 6)).warnings
-    assert "a run that started from it failed" in warning
-    assert "IndexError" in warning
+    said = sweep((5, 6)).said
+    assert "a run that started from it failed" in said
+    assert "IndexError" in said
 
 
 def test_short_warm_up_does_not_vouch_for_a_longer_one():
@@ -124,13 +124,13 @@ LATE = f"* ({HIDDEN} if self.day > 10 else self.day)"
 def test_short_runs_do_not_vouch_for_their_extension():
     write({"town.py": TOWN.replace("* DAYS", LATE)})
     assert shared(sweep((5, 6), steps=10, name="e")) == 2 * 8
-    assert any(DIFFERS in warning for warning in sweep((5, 6), name="e").warnings)
+    assert DIFFERS in sweep((5, 6), name="e").said
 
 
 def test_run_of_an_earlier_experiment_goes_on_only_after_the_check():
     write({"town.py": TOWN.replace("* DAYS", LATE)})
     sweep((6,), steps=10)
-    assert any(DIFFERS in warning for warning in sweep((5, 6, 7)).warnings)
+    assert DIFFERS in sweep((5, 6, 7)).said
 
 
 def test_sound_extension_repeats_one_run():
