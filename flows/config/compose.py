@@ -64,6 +64,7 @@ from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import drawn_ends
+from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.messages import expect_known, shortened
 from quorumlab.sim_core.user_models.variables import ENV_SET
 
@@ -137,7 +138,7 @@ def compose_experiment(
 
             config = with_observations(config, all_points)
         expect_stepped_alike(config, all_points)
-        _expect_not_drawn(config, overrides)
+        _warn_of_drawn(config, overrides)
         say_if_only_offered(config, all_points)
         check_variables(config, all_points, unresolved(config_name, first).values)
         config, all_points = with_needed_interpolations(config, all_points)
@@ -184,7 +185,7 @@ def _load_study(
         )
     similar = SimilarPoints(config_name, common)
     scenarios = scenarios_of(config, similar, common, sweeps, study, parts_of_sweeps)
-    _expect_not_replaced(overrides, study)
+    _warn_of_replaced(overrides, study)
     expanded = points_of(config, similar, common, scenarios)
     if config.design.kind != "none":
         first = config.with_settings(scenarios[0].point.settings) if scenarios else config
@@ -252,14 +253,11 @@ def _with_baseline(config: ExperimentConfig, study: StudyPoints) -> ExperimentCo
     return config.model_copy(update={"comparison": comparison})
 
 
-def _expect_not_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
+def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
     drawn = config.drawn_keys
-    for word in overrides:
-        if key_of(word) in drawn and "," not in word:
-            raise ConfigurationError(
-                f"{shortened(word)} would have no effect, because this key is drawn",
-                advice="Leave it out, or take the key out of the factors",
-            )
+    for word in (word for word in overrides if key_of(word) in drawn and "," not in word):
+        text = f"{shortened(word)} has no effect, because this key is drawn"
+        warn_early(text)
 
 
 @accepting_snapshot()
@@ -331,16 +329,16 @@ def job_values(
     return values | {key: str(path) for key, path in workspace.items()} | {"points": study}
 
 
-def _expect_not_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) -> None:
+def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) -> None:
     for word in overrides:
         is_replaced = all(
             key_of(word) in map(key_of, point_overrides) for point_overrides in study.values()
         )
         if study and is_replaced and "={" not in word:
-            raise ConfigurationError(
-                f"{shortened(word)} would have no effect, because every point of the study sets this key",
-                advice="Leave it out, or change the values in the study's points",
+            text = (
+                f"{shortened(word)} has no effect, because every point of the study sets this key"
             )
+            warn_early(text)
 
 
 def _expand_sweeps(config_name: str, overrides: list[str], *, multirun: bool) -> Expansion:

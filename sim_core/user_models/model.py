@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.model_interface.capabilities import (
     Checkpointing,
@@ -97,6 +97,7 @@ from quorumlab.sim_core.user_models.trials.reporters import expect_working
 from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
 
 if TYPE_CHECKING:
+    from quorumlab.sim_core.user_models.loaded_model import LoadedModel
     from quorumlab.sim_core.user_models.run import ExternalRun
 
 __all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
@@ -319,9 +320,7 @@ class External(
             if set(names) & set(signature.get("of_step", ())):
                 text += f"\n{loaded.description['step_advice']}"
             raise ConfigurationError(text)
-        if binding.is_python or settings.parameter_file:  # other programs declare no types
-            for given in loaded.call(settings).values:
-                expect_usable(given, loaded.description.get("words", ()))
+        _expect_usable_parameters(settings, loaded)
         edited_files(settings, Replicate(0, 0), loaded)
         expect_stepped(settings, loaded)
         expect_fitting(settings, loaded)
@@ -339,7 +338,12 @@ class External(
         (replicate,) = replicates
         from quorumlab.sim_core.user_models.run import ExternalRun
 
-        return ExternalRun(settings, replicate, options)
+        run = ExternalRun(settings, replicate, options)
+        try:  # `check` has not seen the later points of a search, or the later draws
+            _expect_usable_parameters(settings, loaded_model_of(settings))
+        except ConfigurationError as error:
+            raise ModelFailed(str(error)) from error
+        return run
 
     def wants_sharing(self, settings: ExternalSettings) -> bool:
         """Return whether the user has asked for shared forks."""
@@ -379,6 +383,14 @@ class _FirstProtocol(External):
     """Verifies the runs of protocol 1, whose digests cover gaps too."""
 
     digest = Hashing.digest
+
+
+def _expect_usable_parameters(settings: ExternalSettings, loaded: LoadedModel) -> None:
+    """Check the parameters of today's runs. Stored runs of earlier releases are repeated as they were."""
+    if not settings.stamp or not (binding_of(settings).is_python or settings.parameter_file):
+        return  # other programs declare no types
+    for given in loaded.call(settings).values:
+        expect_usable(given, loaded.description.get("words", ()))
 
 
 def _is_extendable(settings: ExternalSettings) -> bool:

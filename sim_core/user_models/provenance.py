@@ -33,6 +33,13 @@ from quorumlab.sim_core.versions.store import (
 )
 from quorumlab.sim_core.versions.use import Contents, UsedFiles
 
+EARLIER_LENGTH = 100
+CUT_OFF = Doubt(
+    "cut-off",
+    f"Runs were cut off at step {EARLIER_LENGTH}, the default of an earlier release, so their results may not be final",
+    advice="Run the experiment again.",
+)
+
 
 class ExternalProvenance(Provenance):
     """Reads the program, its version and its binding from stored settings."""
@@ -139,11 +146,20 @@ class ExternalProvenance(Provenance):
         return {k: v for k, v in details.items() if k not in ("uses_no_randomness", "is_cut_off")}
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
-        """Repeat the stored warning of a release up to 0.8.0 that has not tried the class's own `run()`."""
-        binding = config.get("binding") or {}
-        if not binding.get("if_untried") or any("own_way" in each for each in details):
+        """Return the warnings that a release up to 0.8.0 has given about what it stored."""
+        if config.get("stamp"):
             return ()
-        return [Doubt("own-way-untried", binding["if_untried"], (binding["own_way"],))]
+        binding = config.get("binding") or {}
+        has_default_length = "steps" in binding.get("guessed", ())
+        is_tried = False
+        is_cut_off = False
+        for each in details:
+            is_tried |= "own_way" in each
+            is_cut_off |= bool(each.get("is_cut_off")) and each["length"] == EARLIER_LENGTH
+        found = [CUT_OFF] if is_cut_off and has_default_length else []
+        if binding.get("if_untried") and not is_tried:
+            found.append(Doubt("own-way-untried", binding["if_untried"], (binding["own_way"],)))
+        return found
 
 
 @lru_cache(maxsize=256)

@@ -161,6 +161,15 @@ def test_experiment_that_starts_over_does_not_inherit_the_old_default_length():
     assert results("e") == by_hand(3, 100)
 
 
+def test_stored_runs_that_the_old_default_has_cut_off_keep_their_warning():
+    ran(*WORDS, "simulation.steps=100", "checkpoints=false", name="e")
+    by_default = "json_insert(json_remove(config, '$.stamp'), '$.binding.guessed[#]', 'steps')"
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
+        ledger.execute(f"UPDATE experiment SET config = {by_default}")
+        ledger.execute("UPDATE summary SET details = json_set(details, '$.is_cut_off', 1)")
+    assert "cut off at step 100" in str(quorumlab.load("e").warnings)
+
+
 def test_experiment_from_before_0_8_has_one_note_and_starts_over():
     with another_release():
         ran(*WORDS, name="e")

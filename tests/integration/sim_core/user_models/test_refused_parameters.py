@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from tests.support.own_models.without_ledger import Project, warnings_of
 
 MODELS = """
@@ -86,3 +86,8 @@ def test_name_that_the_code_never_mentions_is_passed_on_with_a_note(project):
     assert run.metrics == {"result": 1}
     assert "does not mention parameters.rel_tol" in warnings_of(run)
     assert not warnings_of(project.run("m.py:any_name", "parameters.recovery=1"))
+
+
+def test_run_of_a_point_that_was_not_planned_at_the_start_fails(project):
+    with pytest.raises(ModelFailed, match="write true or false"):
+        project.run("m.py:flu", "parameters.masks=no")

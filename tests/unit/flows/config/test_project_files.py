@@ -137,12 +137,9 @@ def test_header_counts_however_the_file_starts_and_a_study_needs_none(start):
     assert sizes("+size=small", "+study=short") == [(5, 6)]
 
 
-def test_settings_without_effect_are_refused():
+def test_settings_without_effect_are_not_silent(capsys):
     write("size/small", "nodes: 5")
     with pytest.raises(ConfigurationError, match=r"^conf/size/small.yaml: size: nothing uses"):
         compose_experiment(["+size=small"])
-    with pytest.raises(ConfigurationError, match="committee=7 would have no effect"):
-        compose_experiment(["+study=quickstart", "consensus.committee=7"])
-    drawn = "uncertainty.factors={churn.crash_rate: {low: 0, high: 0.1}}"
-    with pytest.raises(ConfigurationError, match="would have no effect, because this key is drawn"):
-        compose_experiment([drawn, "churn.crash_rate=0.05"])
+    compose_experiment(["+study=quickstart", "consensus.committee=7"])
+    assert "consensus.committee=7 has no effect" in capsys.readouterr().err
