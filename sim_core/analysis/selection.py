@@ -5,6 +5,9 @@ by more than an allowance. The allowance grows with the variance of their differ
 with each replicate. The remaining points get another round, until one is left or the maximum is
 reached.
 
+The allowance assumes normal runs, and a first round with few losses makes it too small. So the t test
+and its correction for skewness must also rule out that the dropped point is better by `within`.
+
 `select_best` keeps no state. It replays all rounds from the stored scores, and considers only
 complete rounds. An interruption therefore changes no decision, and a ranking can later reconstruct
 the decisions of the selection.
@@ -19,6 +22,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.analysis.comparison.skewness import cautious_t
 from quorumlab.sim_core.analysis.events import (
     ROUNDING,
     Values,
@@ -124,8 +128,24 @@ def _can_win(values: Values, n_first: int, n_points: int, race: Race) -> NDArray
                 is_unknown, np.maximum(variance, gaps.var(axis=1, ddof=1)), variance
             )
         is_beaten = lead >= h_squared * variance / (2 * within * n) - within / 2
+        if is_beaten.any() and not is_binary:
+            level = race.alpha / (n_points - 1) * n_first / n  # each round is another chance to err
+            is_beaten &= _is_above_zero(gaps + within, level)
         if not are_many(n):  # the absence of variance alone must not decide anything
             is_tie = np.abs(gaps).max(axis=1) <= ROUNDING
             is_beaten &= ~(is_tie | (is_flat[ahead] & is_flat[point]))
         stays[point] = not is_beaten.any()
     return stays
+
+
+def _is_above_zero(rows: Values, alpha: float) -> NDArray[np.bool_]:
+    """Return which rows of positive mean differ from 0 by both tests of `skewness.py`."""
+    from scipy.special import stdtrit
+
+    n = rows.shape[1]
+    means = rows.mean(axis=1)
+    deviations = rows - means[:, None]
+    errors = np.maximum(rows.std(axis=1, ddof=1) / math.sqrt(n), ROUNDING)
+    skewness = (deviations**3).sum(axis=1) / (n * errors) ** 3
+    is_clear = cautious_t(means / errors, skewness) >= stdtrit(n - 1, 1 - alpha / 2)
+    return np.asarray(is_clear | (errors <= ROUNDING))

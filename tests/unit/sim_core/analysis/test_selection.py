@@ -48,3 +48,10 @@ def test_equal_points_end_and_points_without_a_mean_leave():
     same = np.arange(200.0)
     found = selected([same, same, [-math.inf, *same + 9]])
     assert (found.remaining, found.counts) == ([0], [80, 80, 10])
+
+
+def test_one_loss_in_the_first_round_does_not_make_the_risky_point_the_best():
+    safe, risky = np.random.default_rng(0).normal([[0], [12]], 0.1, (2, 30))
+    risky[0] -= 80
+    scores = [dict(enumerate(values.tolist())) for values in (safe, risky)]
+    assert select_best(scores, Race("score", within=5, batch=30, maximum=100)).remaining == [0, 1]
