@@ -27,7 +27,7 @@ from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.fixed_seeds import parameters_of, seeds_in_parameters
 from quorumlab.sim_core.user_models.model_process.nested import with_values
-from quorumlab.sim_core.user_models.model_process.seed_notes import CALLED_FROM
+from quorumlab.sim_core.user_models.model_process.seed_notes import CALLED_FROM, NUMBA
 from quorumlab.sim_core.user_models.parameters import leaves
 
 Notes = Mapping[str, Sequence[Any]]
@@ -70,18 +70,18 @@ def in_runs(points: Sequence[PointSeeds], least: int = 2, known: Collection[str]
     groups: list[dict[int, Notes]] = []
     together: dict[int, Notes] = {}  # for designs in which each point has other seeds
     for point, factors in zip(points, _factors(points), strict=True):
-        if point.settings.get("fixed_seeds") is None:
-            seeds = seeds_in_parameters(point.settings)
-            named = [
-                seed for path, seed in seeds if path in factors or f"parameters.{path}" in known
-            ]
-            runs = {
-                details["seed"]: _without(details["own_seeds"], named)
-                for details in point.details
-                if "own_seeds" in details
-            }
-            groups.append(runs)
-            together |= runs
+        choice = point.settings.get("fixed_seeds")
+        if choice == "keep":
+            continue
+        seeds = seeds_in_parameters(point.settings)
+        named = [seed for path, seed in seeds if path in factors or f"parameters.{path}" in known]
+        runs = {
+            details["seed"]: _without(details["own_seeds"], named, are_varied=choice is not None)
+            for details in point.details
+            if "own_seeds" in details
+        }
+        groups.append(runs)
+        together |= runs
     sites = {site: None for runs in groups for notes in runs.values() for site in notes}
     shared = (site for runs in (*groups, together) for site in _shared(runs.values(), least))
     return list(dict.fromkeys(_line_of(site, sites) for site in dict.fromkeys(shared)))
@@ -100,7 +100,7 @@ def places_of(points: Sequence[PointSeeds]) -> list[str]:
     """Return the keys and lines of all seeds that the model's parameters or its code have set."""
     keys = (f"parameters.{path}" for p in points for path, _ in seeds_in_parameters(p.settings))
     sites = {site for p in points for details in p.details for site in details.get("own_seeds", ())}
-    lines = (line for site in sorted(sites) for line in site.split(CALLED_FROM))
+    lines = (line for site in sorted(sites) for line in site.split(CALLED_FROM) if site != NUMBA)
     return list(dict.fromkeys([*keys, *lines]))
 
 
@@ -108,7 +108,12 @@ def refusal(places: Sequence[str]) -> Doubt:
     """Return why replicates must not share the seeds at these places, and how to go on."""
     advice = "To give each replicate its own, set fixed_seeds=vary. "
     advice += "If it is meant to be the same in all, set fixed_seeds=keep."
-    if places[1:]:
+    if NUMBA in places:
+        advice = (
+            "quorumlab cannot vary a seed in compiled code. Remove that call of seed(), since quorumlab "
+            "seeds Numba's generators. If it is meant to be the same in all, set fixed_seeds=keep."
+        )
+    elif places[1:]:
         advice += (
             f" To keep only some and vary the others, list them, as in 'fixed_seeds=[{places[0]}]'."
         )
@@ -138,8 +143,10 @@ def without_seed_doubts(details: dict[str, Any]) -> dict[str, Any]:
     return details if len(kept) == len(warnings) else details | {"warnings": kept}
 
 
-def _without(notes: Notes, named: Collection[int]) -> Notes:
-    return {site: [seed for seed in seeds if seed not in named] for site, seeds in notes.items()}
+def _without(notes: Notes, named: Collection[int], *, are_varied: bool) -> Notes:
+    """Return the notes that the settings do not account for. Numba's seeds cannot be varied."""
+    sites = notes.keys() & {NUMBA} if are_varied else notes
+    return {site: [seed for seed in notes[site] if seed not in named] for site in sites}
 
 
 def _shared(runs: Iterable[Notes], least: int) -> Iterator[str]:

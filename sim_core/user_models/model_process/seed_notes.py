@@ -6,20 +6,25 @@ The notes have the first few seeds of each *site*, which is the line of the call
 
 `random.seed(42)` at the top of a module is noted only if the import draws from that generator afterwards.
 Otherwise it has no effect, since the global generators are seeded again after the import (`calling/seeds.py`).
+
+A call in a function of Numba cannot be seen. The site `NUMBA` has the last states of its generators instead,
+which are the same in all replicates if a fixed seed has decided them.
 """
 
 from __future__ import annotations
 
 import sys
+import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from .generators import GENERATORS, state_of
+from .generators import GENERATORS, is_loaded, state_of
 from .protocol import Values
 from .seed_calls import OF_GLOBAL_GENERATORS, hashed, seed_calls
 
 CALLED_FROM = " < "
+NUMBA = "a function of Numba"
 MAX_SITES = 100
 MAX_SEEDS = 4
 MAX_SHOWN = 40
@@ -42,6 +47,12 @@ class SeedNotes:
         generator = name.rpartition(".")[0]
         self._settle(generator)
         self._pending[generator] = lines, seed
+
+    def note_numba(self) -> None:
+        """Note the states of Numba's generators at the end of a run."""
+        if is_loaded("numba"):
+            states = GENERATORS["numba"].get_state(sys.modules["numba"])
+            self.seeds[NUMBA] = [f"{zlib.crc32(state):x}" for state in states]
 
     @contextmanager
     def importing(self) -> Iterator[None]:

@@ -134,6 +134,7 @@ class Seeds:
         """
         if self._is_shared and self._is_given:
             self._expect_no_twins()
+        NOTES.note_numba()
         return {
             "mesa_seed": self.of_mesa,
             "own_seeds": NOTES.seeds,

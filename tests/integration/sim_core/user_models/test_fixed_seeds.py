@@ -223,6 +223,27 @@ def test_forks_of_the_model_get_different_numbers():
     assert len({*done.values("a"), *done.values("b")}) == 4
 
 
+@pytest.mark.nightly
+def test_seed_in_a_function_of_numba_is_refused_until_it_is_removed():
+    source = """
+        import random
+        import numba, numpy as np
+        @numba.njit
+        def draw():
+            {}
+            return np.random.random()
+        def simulate():
+            return draw() + random.random()
+    """
+    write({"m.py": source.format("np.random.seed(42)")})
+    for settings in ((), ("fixed_seeds=vary",)):
+        assert (
+            f"{REFUSAL} a function of Numba" in attempt(*MODEL, "check_seed=false", *settings).err
+        )
+    write({"m.py": source.format("pass")})
+    assert ran(*MODEL).warnings == []
+
+
 def test_watched_classes_behave_as_usual():
     write({"m.py": """
         import copy, pickle, random
