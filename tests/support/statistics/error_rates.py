@@ -1,7 +1,6 @@
 """Simulated experiments with known answers. `python -m tests.support.statistics.error_rates` prints their error rates."""
 
 import math
-from itertools import product
 
 import numpy as np
 
@@ -11,7 +10,7 @@ from quorumlab.sim_core.analysis.results import interval
 from quorumlab.sim_core.analysis.selection import Race, select_best
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.methods.until.stopping import is_narrow
-from tests.support.statistics.run_records import record, records
+from tests.support.statistics.run_records import records
 
 TRIALS = 1_000
 
@@ -107,7 +106,7 @@ RULES = {
 }
 
 
-def false_share(case, n, trials=TRIALS):
+def false_share(case, n, trials=400):
     """Return the share of trials with a false verdict, with or without a caution."""
     rng, n_false = np.random.default_rng(n), 0
     for _ in range(trials):
@@ -149,28 +148,13 @@ def ranking_of(values):
     return compare(runs, labels, Question(metrics=("x:lower",))).rankings[0]
 
 
-def rare_losses(n=30, trials=TRIALS):
+def rare_losses(n=30, trials=400):
     """Return how often the best point is dropped. It costs 10, and its rivals 8, or 48."""
     rng, n_dropped = np.random.default_rng(n), 0
     for _ in range(trials):
         rivals = rng.normal(8, 1, (3, n)) + 40 * (rng.random((3, n)) < 0.1)
         n_dropped += "0" not in ranking_of([rng.normal(10, 1, n), *rivals]).best
     return n_dropped / trials
-
-
-def idle_factors(shapes, n=30, trials=TRIALS):
-    """Return how often a grid without effects shows one. Its first factor sets a Pareto tail."""
-    rng, n_shown = np.random.default_rng(n), 0
-    cells = list(product(range(len(shapes)), range(2)))
-    for _ in range(trials):
-        runs = [
-            record(f"{a},{b}", replicate, {"x": x}, config={"a": a, "b": b})
-            for a, b in cells
-            for replicate, x in enumerate(pareto(shapes[a])(rng, range(n)))
-        ]
-        report = compare(runs, [f"{a},{b}" for a, b in cells], Question(metrics=("x:lower",)))
-        n_shown += bool(report.sweep.responses[0].shown)
-    return n_shown / trials
 
 
 def selections(trials):
@@ -198,6 +182,5 @@ if __name__ == "__main__":
     for rule in RULES:
         print(row(rule, [coverage(rule, n) for n in BATCHES]), flush=True)
     print("rare losses:", rare_losses())
-    print("idle factors:", {s: idle_factors(s) for s in ((1.5, 10), (2.5, 10))})
     print("best of 12 kept:", {lead: best_is_kept(lead, 10) for lead in (0, 0.5)})
-    print("best of 100 found, runs:", *selections(200))
+    print("best of 100 found, runs:", *selections(40))

@@ -1,6 +1,6 @@
 """Outbreaks and rare losses, in verdicts, sweeps, rankings and sequential rules.
 
-`python -m tests.support.statistics.skewed 2000` prints how often a difference is claimed. A claim
+`python -m tests.support.statistics.skewed 600` prints how often a difference is claimed. A claim
 counts with or without a caution. Each model has a setting `x` from 0 to 1, and `u` holds a uniform
 random number for each run. Points that are paired get the same numbers.
 """
@@ -154,4 +154,4 @@ if __name__ == "__main__":
     for name in CASES:
         print(row(name, n_trials if name in COVERED else n_trials // 4), flush=True)
     for name, margin in zip(COVERED, (5, 30, 30, 1), strict=True):
-        print("wrong selections:", name, wrong_selections(name, margin, n_trials // 4))
+        print("wrong selections:", name, wrong_selections(name, margin, 1_000))

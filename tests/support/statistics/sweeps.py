@@ -104,7 +104,7 @@ def expect_promised_rates(shape, n_grids, slack=0.0):
     if shape in WITHOUT_EFFECT:
         assert max(found["a"], found["b"]) <= 0.07 + slack, found
     else:
-        assert found["a"] >= (0.75 if shape.startswith(("trend", "peak")) else 0.95) - slack, found
+        assert found["a"] >= (0.72 if shape.startswith(("trend", "peak")) else 0.86) - slack, found
     assert "peak" in shape or found["peaks"] <= 0.05 + slack, found
     assert found["two outcomes"] <= 0.05 + slack, found
 

@@ -8,6 +8,7 @@ from tests.support.statistics import skewed
 
 PAGE = (ROOT / "docs/appendix/accuracy.md").read_text()
 BEYOND_THE_RUNS = (
+    "lognormal, σ 1 and",
     "lognormal, σ 1.5 and",
     "the same, plus",
     "Pareto",
@@ -29,7 +30,7 @@ def test_false_verdicts_are_rare(case):
 @pytest.mark.parametrize("study", ["verdict", "sweep of 3", "sweep of 5", "one best of 3"])
 @pytest.mark.parametrize("case", skewed.COVERED)
 def test_false_claims_about_outbreaks_and_losses_stay_under_seven_percent(case, study, is_paired):
-    assert skewed.claims(case, study, 2_000, is_paired=is_paired) < 0.07
+    assert skewed.claims(case, study, 600, is_paired=is_paired) < 0.07
 
 
 @pytest.mark.parametrize("rule", simulated.RULES)

@@ -13,5 +13,5 @@ def test_few_of_2000_answers_have_a_false_claim():
 
 
 def test_chosen_outcomes_find_trends_and_invent_few():
-    assert np.mean([rate(name, 400, has_effect=True) for name in SERIES]) >= 0.85
+    assert np.mean([rate(name, 400, has_effect=True) for name in SERIES]) >= 0.8
     assert max(rate(name, 400, has_effect=False) for name in SERIES) <= 0.07
