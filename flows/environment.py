@@ -167,6 +167,7 @@ def prepare_process() -> None:
     except FileNotFoundError:
         raise UserError("the current folder was deleted. Change to another one with cd") from None
     os.environ.pop("PYTHONIOENCODING", None)  # child processes write to logs, not to the terminal
+    os.environ["MPLBACKEND"] = "Agg"  # Jupyter's kernel names one that this Python may lack
     correct_inherited_settings()
     # OpenBLAS's idle threads busy-wait, which takes CPU time from the workers.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

@@ -80,10 +80,10 @@ class Service:
 def start_time(process: psutil.Process) -> float:
     """Return a process's start time, in a form that is unaffected by changes of the clock.
 
-    Linux stores the start time relative to the boot time. macOS stores the absolute start time, and
-    adjusts the boot time instead.
+    Linux stores the start time relative to the boot time. macOS and Windows store the absolute start
+    time, and their boot time varies.
     """
-    return round(process.create_time() - (0 if psutil.MACOS else psutil.boot_time()), 2)
+    return round(process.create_time() - (psutil.boot_time() if psutil.LINUX else 0), 2)
 
 
 def read_services(folder: Path) -> list[Service]:

@@ -35,6 +35,7 @@ from quorumlab.sim_core.errors import DataError, FileWriteError
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.schema import Name
 from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
+from quorumlab.sim_core.system.machine.files import replace
 from quorumlab.sim_core.text.messages import shown
 
 FORMAT = 1
@@ -117,7 +118,7 @@ def pack(folder: Path, target: Path) -> None:
             ) as archive:
                 for name, path in files_in(folder).items():
                     archive.write(path, name)
-            unfinished.replace(target)
+            replace(unfinished, target)
     except OSError as error:
         raise FileWriteError(place=target, reason=error.strerror or error) from error
 

@@ -15,6 +15,7 @@ from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file, sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import kept_template
 from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine.paths import sqlite_uri
 
 LOG = logging.getLogger("quorumlab.experiment")
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
@@ -94,5 +95,5 @@ def _newest_revision_file() -> Path:
 
 
 def _revision_of(database: Path) -> str:
-    with closing(sqlite3.connect(f"{database.as_uri()}?mode=rw", uri=True)) as connection:
+    with closing(sqlite3.connect(f"{sqlite_uri(database)}?mode=rw", uri=True)) as connection:
         return repr(connection.execute("SELECT version_num FROM alembic_version").fetchall())

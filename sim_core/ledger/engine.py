@@ -49,6 +49,7 @@ from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.ledger.tables import HEAD
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
+from quorumlab.sim_core.system.machine.paths import sqlite_uri
 from quorumlab.sim_core.text.infinity import with_raw_infinity
 from quorumlab.sim_core.text.messages import shortened
 
@@ -127,7 +128,7 @@ def reading_url(engine: Engine) -> URL:
     if path is None:
         return engine.url
     options = read_only_options(path) | {"uri": "true"}
-    return URL.create("sqlite", database=path.absolute().as_uri(), query=options)
+    return URL.create("sqlite", database=sqlite_uri(path), query=options)
 
 
 def _open_file(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:

@@ -15,6 +15,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENTS, Experiment
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine.files import reason_for, rename
 
 FORMER_NAME = "former_name"
 """Key in the environment of a kept experiment. MLflow learns of the new name at the next publication."""
@@ -38,9 +39,9 @@ def keep_old(ledger: Ledger, workspace: Workspace, name: str) -> str:
     folder = workspace.experiment(name)
     try:
         if folder.exists():  # first, so that the next experiment can never write into it
-            folder.rename(workspace.experiment(dated))
+            rename(folder, workspace.experiment(dated))
     except OSError as error:
-        raise FileWriteError(place=folder, reason=error.strerror) from error
+        raise FileWriteError(place=folder, reason=reason_for(error)) from error
     ledger.write(lambda connection: _rename(connection, experiment, dated))
     return dated
 

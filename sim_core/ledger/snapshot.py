@@ -15,6 +15,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.ledger.sqlite_files import copy_database
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
+from quorumlab.sim_core.system.machine.files import replace
 
 _IS_ENOUGH: ContextVar[bool] = ContextVar("snapshot_is_enough", default=False)
 
@@ -28,7 +29,7 @@ def offering_snapshot(database: Path, warn: Callable[[str], None]) -> Iterator[N
         copy_database(database, new)
         with closing(sqlite3.connect(new)) as connection:
             connection.execute("PRAGMA journal_mode=DELETE")  # its readers then share no memory
-        new.replace(copy)
+        replace(new, copy)
     except (OSError, sqlite3.Error) as error:
         warn(
             f"no experiment can be queued during this job, as the ledger cannot be copied: {error}"

@@ -13,7 +13,9 @@ from urllib.parse import urlencode
 
 from quorumlab.sim_core.system.folders.host_lock import lock_for_this_host
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.files import replace
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
+from quorumlab.sim_core.system.machine.paths import sqlite_uri
 
 
 class OnOneHost(sqlite3.Connection):
@@ -45,7 +47,7 @@ def read_only_options(path: Path) -> dict[str, str]:
 
 def connect_read_only(path: Path) -> sqlite3.Connection:
     """Return a connection that cannot write. Use it for one transaction only."""
-    address = f"{path.absolute().as_uri()}?{urlencode(read_only_options(path))}"
+    address = f"{sqlite_uri(path)}?{urlencode(read_only_options(path))}"
     return OnOneHost(path.parent, address, uri=True, check_same_thread=False)
 
 
@@ -75,6 +77,6 @@ def copy_database(source: Path, target: Path) -> None:
             old.backup(new)
         fault_point("upgrade.copied")
         shutil.copymode(source, partial)
-        partial.replace(target)
+        replace(partial, target)
     finally:
         partial.unlink(missing_ok=True)

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
+from quorumlab.sim_core.system.machine.paths import sqlite_uri
 
 DATABASE = "small.db"
 MAX_BYTES = 2**17
@@ -83,7 +84,7 @@ class SmallFiles:
 
     @contextmanager
     def _opened(self, mode: str) -> Iterator[sqlite3.Connection]:
-        address = f"{self.path.as_uri()}?mode={mode}"
+        address = f"{sqlite_uri(self.path)}?mode={mode}"
         try:
             with closing(sqlite3.connect(address, timeout=WAIT_SECONDS, uri=True)) as database:
                 yield database

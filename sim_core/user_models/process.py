@@ -75,9 +75,11 @@ MAX_SHOWN = 300
 MAX_LINES = 10
 """An error shows so many of the last lines of output, each with at most `MAX_SHOWN` characters."""
 """Maximum characters of the model's output to include in an error."""
-DEFAULTS = {"MPLBACKEND": "Agg"} | ({} if IS_UNIX else {"PYTHONIOENCODING": "utf-8"})
-"""Environment of a model, unless the user sets it. `plt.show()` must not wait for a window, and `print`
-must take any character, as it does in a console of Windows."""
+NO_DISPLAY = {"MPLBACKEND": "Agg"}
+"""This replaces an inherited backend. `plt.show()` must not wait for a window, and Jupyter's kernel names a
+backend that the model's Python may lack."""
+DEFAULTS = NO_DISPLAY | ({} if IS_UNIX else {"PYTHONIOENCODING": "utf-8"})
+"""Environment of a model. `print` must take any character, as it does in a console of Windows."""
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
 OTHER_PYTHON = (
@@ -123,7 +125,7 @@ class ModelProcess:
         (position / STEP).write_bytes(bytes(STEP_BYTES))
         (position / STACK).touch()
         self._step = step_counter(position)
-        environment = DEFAULTS | os.environ | variables
+        environment = DEFAULTS | os.environ | NO_DISPLAY | variables
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python, own_folder, environment)
         self.environment = environment | {POSITION: str(position)}

@@ -72,6 +72,7 @@ from quorumlab.sim_core.versions.stamps import (
     stamp_of,
     stamped,
     tree_of,
+    unread_time_ns,
     was_accessed,
 )
 from quorumlab.sim_core.versions.store import VersionStore
@@ -146,6 +147,7 @@ class Checkout:
         self._edited: dict[Path, bytes] = {}
         self._are_stamps_saved = False
         self._has_gaps = False
+        self._unread_ns = unread_time_ns()
         try:
             self._fill()
         except OSError as error:
@@ -188,7 +190,7 @@ class Checkout:
         """Make sure that these files count as changed. On Windows, a write may leave a stamp as it was."""
         for path in () if IS_UNIX else map(Path, paths):
             if path in self.first and path.is_file() and self.is_private(path):
-                os.utime(path, ns=(LONG_AGO_NS, time.time_ns()))
+                os.utime(path, ns=(self._unread_ns, time.time_ns()))
 
     def changes(self) -> list[Path]:
         """Return the files, folders and links that were made or changed since the last `reset`."""
@@ -198,11 +200,11 @@ class Checkout:
 
     def is_unread(self, path: Path) -> bool:
         """Return whether no program has read a file of the copy. Ask before you read it."""
-        return path.lstat().st_atime_ns == LONG_AGO_NS and self._records_reading
+        return path.lstat().st_atime_ns == self._unread_ns and self._records_reading
 
     def read_files(self) -> frozenset[str]:
         """Return the covered files that a run has read in this copy, as far as access times tell."""
-        if read := [path for path in self._unread if was_accessed(path)]:
+        if read := [path for path in self._unread if was_accessed(path, self._unread_ns)]:
             self._read |= {self._unread.pop(path) for path in read}
         return self._read
 
@@ -213,9 +215,9 @@ class Checkout:
             return False
         with tempfile.TemporaryFile(dir=self.own_folder, buffering=0) as file:
             file.write(b"x")
-            os.utime(file.fileno(), ns=(LONG_AGO_NS, time.time_ns()))
+            os.utime(file.fileno(), ns=(self._unread_ns, LONG_AGO_NS + 10**9))  # an old file
             read_at(file.fileno(), 1, 0)
-            return os.fstat(file.fileno()).st_atime_ns != LONG_AGO_NS
+            return os.fstat(file.fileno()).st_atime_ns != self._unread_ns
 
     def settle(self) -> None:
         """Let every run start with what importing the model has written."""
@@ -323,7 +325,7 @@ class Checkout:
         is_file = not path.is_symlink() and path.is_file()
         if is_file and path in self.held:
             os.truncate(path, self.first[path].size if path in self.first else 0)
-            os.utime(path, ns=(LONG_AGO_NS, LONG_AGO_NS))
+            os.utime(path, ns=(self._unread_ns, LONG_AGO_NS))
         else:
             if not (is_file and path in self._from_import):
                 remove(path)
@@ -340,7 +342,7 @@ class Checkout:
     def _finish_folder(self, folder: Path) -> None:
         entry = self._entries[folder.parent].get(folder.name)
         folder.chmod(0o700 if entry is None else entry.mode | 0o500)
-        os.utime(folder, ns=(LONG_AGO_NS, LONG_AGO_NS))
+        os.utime(folder, ns=(self._unread_ns, LONG_AGO_NS))
         self._note(str(folder), "", folder)
 
     def _place(self, folder: Path, name: str) -> None:
@@ -443,7 +445,7 @@ class Checkout:
             self.first.pop(path, None)
             return
         path.chmod(mode)
-        os.utime(path, ns=(LONG_AGO_NS, min(modified_ns, time.time_ns() - CLOCK_TICK_NS)))
+        os.utime(path, ns=(self._unread_ns, min(modified_ns, time.time_ns() - CLOCK_TICK_NS)))
 
     def _note(self, folder: str, name: str, path: str | Path) -> None:
         self._watched = None

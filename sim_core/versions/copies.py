@@ -2,6 +2,9 @@
 
 They follow the rules of `system/folders/temporary.py`, with one difference. The machine's name is in the
 name of their parent folder, and not in their own, because checkpoints contain the names of copies.
+
+Each night, macOS deletes temporary files that seem unread for three days, even under a running program.
+A run would then miss its data without any error. So there, the copies are in the user's folder of caches.
 """
 
 from __future__ import annotations
@@ -15,8 +18,11 @@ from quorumlab.sim_core.system.folders.temporary import (
     is_abandoned,
     remove_if_abandoned,
 )
-from quorumlab.sim_core.system.folders.user_folders import private_folder
+from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
+from quorumlab.sim_core.system.machine.operating_system import IS_MAC
 from quorumlab.sim_core.text.escaping import for_file
+
+ON_A_MAC = "~/Library/Caches/quorumlab"
 
 
 def new_folder(owner: object) -> tuple[Path, Callable[[], object]]:
@@ -39,6 +45,7 @@ def remove_abandoned() -> None:
 
 def _all_copies() -> Path:
     """Return the folder of this machine's copies."""
-    parent = private_folder().resolve() / f"checkouts-{for_file(socket.gethostname())}"
-    parent.mkdir(exist_ok=True)
+    place = Path(ON_A_MAC).expanduser() if IS_MAC and is_writable(ON_A_MAC) else private_folder()
+    parent = place.resolve() / f"checkouts-{for_file(socket.gethostname())}"
+    parent.mkdir(parents=True, exist_ok=True)
     return parent

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import os
 import stat
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.system.machine.files import changed_ns, mode_of
+from quorumlab.sim_core.system.machine.operating_system import IS_MAC
 from quorumlab.sim_core.versions.layout import BYTECODE
 
 LONG_AGO_NS = 10**18
-"""The time of change of folders and of access of files, so that a change shows on any clock."""
+"""The time of change of folders, so that a change shows on any clock."""
+HOUR_NS = 3_600 * 10**9
 
 
 class Stamp(NamedTuple):
@@ -39,10 +42,20 @@ def stamp_of(path: str | Path) -> Stamp | None:
     return Stamp(*stamped(found))
 
 
-def was_accessed(path: str) -> bool:
-    """Return whether a file has been read since it was placed."""
+def unread_time_ns() -> int:
+    """Return the access time for the entries of a new copy, which any reading will change.
+
+    It is recent, because programs that clean the temporary folder delete what has long been unread.
+    macOS notes a reading only if the access time is older than the content. Its copies are therefore
+    outside the temporary folder (`copies.py`).
+    """
+    return LONG_AGO_NS if IS_MAC else (time.time_ns() // HOUR_NS - 2) * HOUR_NS
+
+
+def was_accessed(path: str, unread_ns: int) -> bool:
+    """Return whether a file has been read since it was placed with the access time `unread_ns`."""
     try:
-        return os.lstat(path).st_atime_ns != LONG_AGO_NS
+        return os.lstat(path).st_atime_ns != unread_ns
     except OSError:  # the run has removed it, or locked its folder
         return True
 

@@ -17,6 +17,7 @@ from quorumlab.sim_core.ledger.sqlite_files import choose_journal, connect_read_
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import keep_as_template, kept_template
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
+from quorumlab.sim_core.system.machine.files import replace
 
 DATABASE = "mlflow.db"
 FILES = "mlartifacts"
@@ -64,7 +65,7 @@ def _create(path: Path) -> None:
         MlflowClient(tracking_uri=sqlite_url(new))
         _mark_as_up_to_date(new)
         keep_as_template(new, "mlflow", ["runs"])
-    new.replace(path)
+    replace(new, path)
 
 
 def _revision(database: sqlite3.Connection) -> str:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.user_folders import cache_folder
+from quorumlab.sim_core.system.machine.files import replace
 
 LOG = logging.getLogger("quorumlab.experiment")
 
@@ -35,6 +36,6 @@ def keep_as_template(database: Path, library: str, of_users: Iterable[str]) -> N
                 queries = (f"SELECT 1 FROM {table} LIMIT 1" for table in of_users)  # noqa: S608 - constants
                 is_used = any(copy.execute(query).fetchall() for query in queries)
             if not is_used:
-                new.replace(template)
+                replace(new, template)
     except (OSError, sqlite3.Error) as error:
         LOG.info("the next workspace creates the database of %s again: %s", library, error)

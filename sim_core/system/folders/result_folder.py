@@ -40,6 +40,7 @@ from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, asking_before_writing
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.files import rename
 from quorumlab.sim_core.system.machine.paths import relative_name
 
 LOG = logging.getLogger("quorumlab.experiment")
@@ -189,7 +190,7 @@ class ResultFolder:
         old = self.folder / name
         moved = {}
         if old.is_symlink() or old.is_file():
-            warn(_is_kept(name, old.rename(_free_name(old))))
+            warn(_is_kept(name, rename(old, _free_name(old))))
         for file in list(self._names(name)):
             with suppress(FileNotFoundError):  # another command has just replaced it
                 if file not in linked and self._is_in_the_way(file, hashes):
@@ -286,7 +287,7 @@ class ResultFolder:
         if self._is_in_the_way(name, hashes):
             if is_as_before and name.startswith(FOR_PAPERS):
                 return False
-            warn(_is_kept(name, path.rename(_free_name(path))))
+            warn(_is_kept(name, rename(path, _free_name(path))))
         if not is_as_before:
             self._note({name: sha256})
             hashes.setdefault(name, []).append(sha256)
@@ -306,12 +307,12 @@ def _exchange(folder: Path, new: Path | None, waste: Path) -> None:
     folder.parent.mkdir(exist_ok=True)
     for number in count():
         with suppress(FileNotFoundError):
-            folder.rename(waste / str(number))
+            rename(folder, waste / str(number))
         fault_point("write.exchange")
         if new is None:
             return
         try:
-            new.rename(folder)
+            rename(new, folder)
         except OSError as error:
             if error.errno not in (errno.ENOTEMPTY, errno.EEXIST):  # from another command
                 raise

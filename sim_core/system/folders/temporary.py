@@ -29,7 +29,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.system.machine import locks
-from quorumlab.sim_core.system.machine.files import is_own, mode_of, reason_for, unlink
+from quorumlab.sim_core.system.machine.files import is_own, mode_of, reason_for, rename, unlink
 
 # How a name begins: in TMPDIR, among files that users read, and where sockets need a short path.
 VISIBLE = "quorumlab"
@@ -83,9 +83,9 @@ def filling_whole(target: Path, last: str) -> Iterator[Path]:
             yield new
             if is_there:
                 for entry in sorted(new.iterdir(), key=lambda entry: entry.name == last):
-                    entry.rename(target / entry.name)
+                    rename(entry, target / entry.name)
             else:
-                new.rename(target)
+                rename(new, target)
     except OSError as error:
         raise FileWriteError(place=target, reason=reason_for(error)) from error
 
@@ -187,7 +187,7 @@ def _taken_over(folder: Path) -> Iterator[bool]:
 
 
 def _lock(folder: Path) -> int:
-    descriptor = locks.open_to_lock(folder, follows_link=False)
+    descriptor = locks.open_to_lock(folder, is_temporary=True)
     try:
         locks.lock(descriptor, waits=False)
     except BaseException:

@@ -3,6 +3,8 @@
 Two differences matter most:
 
 - Windows does not let a file be deleted or replaced while a program has it open in the usual way.
+  Nor can a folder above that file be renamed. Virus scanners open every new file, so `rename` and
+  `replace` wait.
 - A link to a folder may be a *junction* there, which Python reports as a folder. Users' projects and the
   copies that release 0.8.0 has left can have some. Code that removes a tree must use `mode_of` from
   here, or it would follow the junction and delete the user's files.
@@ -15,23 +17,24 @@ import os
 import stat
 import sys
 import tempfile
+import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+
+IN_USE = (5, 32, 33)
+"""The errors of Windows for denied access, a sharing violation, and a lock violation."""
+IN_USE_SECONDS = 5.0
+"""A virus scanner or a reader of ours has a file open for less time than this."""
+PAUSE_SECONDS = 0.02
 
 if sys.platform == "win32":
     import _winapi
     import msvcrt
-    import time
-
-    from quorumlab.sim_core.system.machine.windows_api import pause
 
     NO_FOLLOW = 0
     CLOSING_DROPS_LOCKS = False
     KEEPS_ACCESS_TIMES = False  # it may note an access an hour late
-    IN_USE = (5, 32, 33)
-    """Access denied, a sharing violation, and a lock violation."""
-    IN_USE_SECONDS = 2.0
-    """A virus scanner or a reader of ours has a file open for less time than this."""
     MAX_PATH = 248
     """The length from which Windows refuses a folder by default."""
     SHARE_ALL = 7
@@ -58,19 +61,6 @@ if sys.platform == "win32":
         if stat.S_ISREG(path.lstat().st_mode):
             path.chmod(0o600)
         path.unlink()
-
-    def replace(source: Path, target: Path) -> None:
-        """Rename a file, in place of any other with that name. Wait a moment if one of them is open."""
-        deadline = time.monotonic() + IN_USE_SECONDS
-        while True:
-            try:
-                source.replace(target)
-            except PermissionError as error:
-                if error.winerror not in IN_USE or time.monotonic() > deadline:
-                    raise
-                pause()
-            else:
-                return
 
     def open_removable(path: str | Path, flags: int) -> int:
         """Open a file so that it can be deleted or renamed meanwhile. This is an `opener` for `open`."""
@@ -124,6 +114,8 @@ if sys.platform == "win32":
             )
         if error.errno == errno.EACCES and any(map(os.path.isfile, paths)):
             return f"{reason}. If another program has the file open, such as Excel, close it there"
+        if error.errno == errno.EACCES and error.filename2:
+            return f"{reason}. If another program has a file in the folder open, close it there"
         return reason
 
 else:
@@ -150,10 +142,6 @@ else:
     def unlink(path: Path) -> None:
         """Remove a file or a link, even if it is write-protected."""
         path.unlink()
-
-    def replace(source: Path, target: Path) -> None:
-        """Rename a file, in place of any other with that name."""
-        source.replace(target)
 
     def open_removable(path: str | Path, flags: int) -> int:
         """Open a file so that it can be deleted or renamed meanwhile. This is an `opener` for `open`."""
@@ -191,6 +179,28 @@ else:
     def reason_for(error: OSError) -> str:
         """Return why a file cannot be written."""
         return error.strerror or str(error)
+
+
+def rename(source: Path, target: Path) -> Path:
+    """Give a file or a folder a name that is free, and return that name."""
+    return _when_closed(source.rename, target)
+
+
+def replace(source: Path, target: Path) -> None:
+    """Rename a file, in place of any other with that name."""
+    _when_closed(source.replace, target)
+
+
+def _when_closed(move: Callable[[Path], Path], target: Path) -> Path:
+    """Move something, and wait a moment if Windows refuses because a file is open."""
+    deadline = time.monotonic() + IN_USE_SECONDS
+    while True:
+        try:
+            return move(target)
+        except PermissionError as error:
+            if getattr(error, "winerror", None) not in IN_USE or time.monotonic() > deadline:
+                raise
+        time.sleep(PAUSE_SECONDS)
 
 
 def start_writing_back(descriptor: int, size: int) -> None:

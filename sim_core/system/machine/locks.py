@@ -69,18 +69,23 @@ if sys.platform == "win32":
             if error.winerror not in (NOT_LOCKED, LOCK_VIOLATION):
                 raise
 
-    def open_to_lock(folder: Path, *, follows_link: bool = True) -> int:
+    def open_to_lock(folder: Path, *, is_temporary: bool = False) -> int:
         """Return a descriptor whose lock stands for a folder. The caller closes it.
 
         Windows cannot lock a folder. A file in the user's temporary folder takes its place, so that
-        the folder itself gets no entry and can be removed. The last process to close the file deletes it.
+        the folder itself gets no entry and can be removed.
+
+        The file of a temporary folder is deleted when the last process closes it. That of another folder
+        stays, because Windows refuses to open a file that one process has closed for deletion.
         """
         real = folder.resolve(strict=True)
-        if not (real.is_dir() and (follows_link or real == folder.parent.resolve() / folder.name)):
+        if not (
+            real.is_dir() and (not is_temporary or real == folder.parent.resolve() / folder.name)
+        ):
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR), str(folder))
         name = hashlib.sha256(os.fsencode(os.path.normcase(real))).hexdigest()[:24]
         path = Path(tempfile.gettempdir(), f"quorumlab-{name}.lock")
-        return os.open(path, os.O_RDWR | os.O_CREAT | os.O_TEMPORARY)
+        return os.open(path, os.O_RDWR | os.O_CREAT | (os.O_TEMPORARY if is_temporary else 0))
 
 else:
     import fcntl
@@ -99,10 +104,10 @@ else:
         """Release the lock of a file, even if a forked child still has the file open."""
         fcntl.flock(file, fcntl.LOCK_UN)
 
-    def open_to_lock(folder: Path, *, follows_link: bool = True) -> int:
-        """Return a descriptor whose lock stands for a folder. The caller closes it."""
+    def open_to_lock(folder: Path, *, is_temporary: bool = False) -> int:
+        """Return a descriptor whose lock stands for a folder. A temporary one may be no link."""
         return os.open(
-            folder, os.O_RDONLY | os.O_DIRECTORY | (0 if follows_link else os.O_NOFOLLOW)
+            folder, os.O_RDONLY | os.O_DIRECTORY | (os.O_NOFOLLOW if is_temporary else 0)
         )
 
 

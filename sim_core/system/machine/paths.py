@@ -55,6 +55,15 @@ def as_local(path: AnyPath) -> Path:
     return Path("/", foreign.as_posix()) if is_foreign else Path(path)
 
 
+def sqlite_uri(path: Path) -> str:
+    r"""Return the URI by which SQLite opens a file.
+
+    SQLite refuses a host in a URI, so the server in `\\server\share` must be a part of the path.
+    """
+    uri = path.absolute().as_uri()
+    return uri if uri.startswith("file:///") else uri.replace("file://", "file:////", 1)
+
+
 def python_in(environment: Path) -> Path:
     """Return the interpreter in the folder of a virtual environment, or of one of conda's."""
     if sys.platform != "win32":

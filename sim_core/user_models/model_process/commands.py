@@ -233,7 +233,7 @@ class Program:
             self.process = subprocess.Popen(words_of(self.text), stdin=pipe, stdout=pipe)  # noqa: S603
         assert self.process.stdin is not None
         assert self.process.stdout is not None
-        with suppress(BrokenPipeError):
+        with suppress(OSError):  # it has ended, for which Windows gives no BrokenPipeError
             self.process.stdin.writelines(request_line(request))
             self.process.stdin.flush()
         while line := read_line(self.process.stdout):

@@ -15,6 +15,7 @@ For example, `log = open("log.csv", "w")` without `close()` gives a complete fil
 from __future__ import annotations
 
 import atexit
+import errno
 import gc
 import io
 import sys
@@ -56,8 +57,11 @@ def flush_files() -> None:
         try:
             if file is not None:
                 file.flush()
-        except (ValueError, BrokenPipeError):  # noqa: PERF203 - it is closed
+        except ValueError:  # noqa: PERF203 - it is closed
             pass
+        except OSError as error:
+            if error.errno not in (errno.EPIPE, errno.EINVAL):  # a closed pipe, also on Windows
+                raise
 
 
 def files_being_written() -> Files:

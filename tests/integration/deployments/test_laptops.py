@@ -1,5 +1,6 @@
 """Macs and WSL, imitated on Linux."""
 
+import itertools
 import subprocess
 import time
 from types import SimpleNamespace
@@ -7,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from quorumlab.tasks.execution import shared_ray
-from quorumlab.tasks.service_processes import start_time
+from quorumlab.tasks.service_processes import Service, start_time
 from tests.support.docs.pages import ROOT
 
 
@@ -37,11 +38,18 @@ def test_git_for_windows_keeps_the_line_ends():
     assert subprocess.check_output(command, cwd=ROOT).startswith(b"#!/bin/sh\n")
 
 
-def test_services_of_a_mac_outlast_a_correction_of_its_clock(monkeypatch):
-    process = SimpleNamespace(create_time=lambda: 1e9)
-    monkeypatch.setattr("psutil.MACOS", True)
-    monkeypatch.setattr("psutil.boot_time", iter([5.0, 6.0]).__next__)
-    assert start_time(process) == start_time(process)
+@pytest.mark.parametrize("system", ["MACOS", "WINDOWS"])
+def test_services_outlast_a_boot_time_that_varies(monkeypatch, system):
+    """Windows computes it from a clock that ticks every 16 ms, and macOS corrects it."""
+    monkeypatch.setattr("psutil.LINUX", False)
+    monkeypatch.setattr(f"psutil.{system}", True)
+    monkeypatch.setattr("psutil.boot_time", itertools.count(5.0, 0.016).__next__)
+    process = SimpleNamespace(create_time=lambda: 1e9, status=lambda: "running")
+    monkeypatch.setattr("psutil.Process", lambda _: process)
+    service = Service("worker", 7, start_time(process), "", "", "")
+    assert service.process is process
+    process.create_time = lambda: 1e9 + 1  # another program has got its number
+    assert service.process is None
 
 
 def test_shared_ray_outlasts_a_hibernation_but_no_reboot(tmp_path, monkeypatch):

@@ -13,6 +13,9 @@ from ..protocol import Values
 from .report import Report
 from .tables import columns_under_header
 
+UNNAMED = "__index_level_0__"
+"""The column in which pandas stores an index without a name."""
+
 
 def can_read_parquet() -> bool:
     """Return whether PyArrow is installed, without importing it."""
@@ -34,8 +37,17 @@ def parquet_table(content: bytes) -> Values:
         raise ValueError(str(error)) from error
     columns = table.to_pydict()
     described = (table.schema.pandas_metadata or {}).get("index_columns", ())
-    index = [name for name in described if isinstance(name, str) and name in columns]
-    return {name: columns[name] for name in (*index, *columns)}
+    index = {}
+    for entry in described:
+        if isinstance(entry, str):
+            if entry in columns:
+                index[entry] = columns[entry]
+        elif entry["kind"] == "range":  # of even steps, pandas stores only this description
+            steps = range(entry["start"], entry["stop"], entry["step"])
+            is_row_number = entry["name"] is None and steps == range(len(steps))
+            if len(steps) == table.num_rows and not is_row_number:
+                index[UNNAMED if entry["name"] is None else str(entry["name"])] = list(steps)
+    return {**index, **columns}
 
 
 def parquet_columns(content: bytes, report: Report) -> Values:
@@ -45,7 +57,7 @@ def parquet_columns(content: bytes, report: Report) -> Values:
         ValueError: it is not a Parquet file, or has no rows.
     """
     columns = parquet_table(content)
-    header = ["" if name == "__index_level_0__" else name for name in columns]
+    header = ["" if name == UNNAMED else name for name in columns]
     rows = [list(map(_as_cell, row)) for row in zip(*columns.values())]
     return columns_under_header([header, *rows], ",", report)
 

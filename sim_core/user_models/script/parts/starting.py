@@ -141,7 +141,7 @@ def answers(command: str, request: dict[str, Any]) -> Iterator[dict[str, Any]]:
         words, shell=os.name == "nt", stdin=subprocess.PIPE, stdout=subprocess.PIPE
     )
     atexit.register(process.kill)
-    with contextlib.suppress(BrokenPipeError):  # it answers without reading
+    with contextlib.suppress(OSError):  # it answers without reading
         os.write(process.stdin.fileno(), valid_json(request).encode() + b"\n")
     for answer in map(json.loads, process.stdout):
         if "metrics" in answer:

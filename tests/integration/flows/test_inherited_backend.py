@@ -1,0 +1,36 @@
+"""Jupyter's kernel names a backend of Matplotlib that another environment lacks."""
+
+import os
+import subprocess
+import sys
+
+from tests.support.commands.projects import ran, write
+
+BACKEND = "inline_of_the_kernel"
+MODEL = """
+import os
+
+def f(seed=0):
+    return {"is_agg": int(os.environ["MPLBACKEND"] == "Agg")}
+"""
+
+
+def test_python_m_quorumlab_draws(tmp_path):
+    (tmp_path / "pandas.py").write_text("raise SystemExit('no import finds this file')")
+    (tmp_path / "r.csv").write_text("load,seed,wait\n1,0,2\n1,1,3\n2,0,5\n2,1,7\n")
+    arguments = "plot r.csv --point load --seed seed --x load --y wait -o p.png"
+    subprocess.run(
+        [sys.executable, "-m", "quorumlab", *arguments.split()],
+        cwd=tmp_path,
+        env=os.environ | {"MPLBACKEND": BACKEND},
+        check=True,
+    )
+    assert (tmp_path / "p.png").read_bytes().startswith(b"\x89PNG")
+
+
+def test_model_does_not_inherit_it(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("MPLBACKEND", BACKEND)
+    write({"m.py": MODEL})
+    done = ran("--model", "m.py:f", "experiment.replicates=1")
+    assert done.values("is_agg") == [1]
