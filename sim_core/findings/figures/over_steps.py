@@ -303,6 +303,8 @@ class TimeCourses:
         values = with_asked_ends(
             subject, rows["value"].to_numpy(), rows[["low", "high"]].to_numpy()
         )
+        if has_intervals:  # the ticks of a logarithmic axis must go as high as the bands
+            values = np.concatenate([values, rows["high"][rows["high"] > rows["value"].max()]])
         y_axis = values_axis(subject, values, is_log="y" in subject.log)
         if is_total and not y_axis.is_titled:
             y_axis = replace(y_axis, name=f"{y_axis.name} so far")
