@@ -14,41 +14,37 @@ from tests.support.figure_oracle.svg.reader import read_svg
 from tests.support.figure_oracle.trying import judge_drawn, try_study
 
 FIGURES = {
-    2: (4, 6, 12),
+    2: (4, 12),
     6: (6, 10),
-    7: (1, 3, 6, 7),
-    8: (1, 11),
+    7: (1, 3, 6, 7, 16),
+    8: (1, 11, 17),
     18: (1, 4, 7),
-    21: (12,),
-    28: (1, 2, 4),
+    21: (12, 16),
+    28: (1, 2),
+    35: (17,),
     41: (13,),
-    46: (2,),
-    52: (4,),
-    57: (4, 5, 8, 10, 11, 12),
+    57: (4, 5, 8, 10, 11, 12, 15),
     58: (2, 3, 12),
     59: (8,),
     61: (13,),
     64: (0, 9),
-    73: (2, 10),
-    163: (2,),
+    73: (10, 18),
+    214: (12,),
     390: (0, 11, 13),
-    1015: (4,),
     1019: (1, 6),
     7007: (1,),
-    7102: (6,),
     7104: (6,),
-    7112: (11,),
     7124: (5,),
     7224: (9,),
 }
-"""The numbers of the figures of each seed. Number 0 is the default figure."""
+"""The numbers of the figures of each seed. Number 0 is the default figure, and 18 a function."""
 
 
 def expectations(seed, numbers):
     study = draw_study(seed)
     cells = run_by_hand(study)
     descriptions = draw_descriptions(study, cells)
-    return [expect(study, cells, descriptions[number]) for number in numbers if number > 0]
+    return [expect(study, cells, descriptions[number]) for number in numbers if 0 < number < 18]
 
 
 @pytest.mark.parametrize("seed", FIGURES)

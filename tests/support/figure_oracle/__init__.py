@@ -11,11 +11,11 @@ Each figure then takes two paths, which share no code:
 
 `svg` reads Altair's picture, and `artists` that of Matplotlib. Both use `scales` and `keys`, and turn
 titles back into names with a `glossary`. `scenarios` says when `part` is a factor, and `single_runs`
-what `kind: runs` draws.
+what `kind: runs` draws. `finite` leaves out the infinite marks, which only the CSV has.
 
 `judging` compares each picture with the curves in both directions. It asks `naming` which curve a
 heading or a legend entry stands for, `wanted` which marks a curve needs, and `words` whether the axes
 and the caption tell the truth. `defaults` finds out what the default figure claims to show, and
 `source_data` compares the figure's CSV. `trying` does all this for one seed. `situations` names what
-the seeds of the quick test must cover.
+the seeds of the quick test must cover. Every third seed also tries a figure function, in `functions`.
 """

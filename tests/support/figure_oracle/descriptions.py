@@ -10,6 +10,7 @@ from tests.support.figure_oracle.models import (
     CATEGORIES,
     CLOCK,
     FORMULAS_OF_SERIES,
+    FORMULAS_OF_THE_CLOCK,
     NUMBERS,
     SERIES,
 )
@@ -19,6 +20,7 @@ from tests.support.figure_oracle.variations import varied
 
 PLAIN_FIGURES = 9
 VARIED_FIGURES = 6
+HARD_FIGURES = 3
 THEORIES = ("5 + 3 * dose", "size / 4 + dose")
 THEORIES_OVER_STEPS = ("10 + 2 * step", "dose * step + 5")
 
@@ -41,7 +43,28 @@ def draw_descriptions(study, cells):
             description = varied(description, rng, study, chosen)
         if description is not None:
             drawn.append(replace(description, where=where))
+    while len(drawn) < PLAIN_FIGURES + VARIED_FIGURES + HARD_FIGURES:
+        drawn += filter(None, [_hard(_Choices(rng, study, cells))])
     return drawn
+
+
+def _hard(choices):
+    """Return a figure of a result that is infinite in some runs, or of a formula of the clock."""
+    rng = choices.rng
+    shape = choices.study.shape
+    if shape == "events" and choices.chance(0.6):
+        description = choices.curves(CLOCK, (rng.choice(FORMULAS_OF_THE_CLOCK),), ())
+    elif shape == "stepper" and choices.chance(0.4):
+        description = choices.curves("step", ("forecast",), ())
+    else:
+        description = rng.choice([_line, _line, _box, _box, _ecdf, _ecdf, _heatmap])(choices)
+        y = (rng.choice(["repair", "repair", "repair / size"]),)
+        description = description and replace(description, y=y)
+    if description is None or description.kind in ("box", "ecdf") or choices.chance(0.3):
+        return description
+    if choices.chance(0.5):
+        return replace(description, estimator="median")
+    return varied(description, rng, choices.study, choices.cells)
 
 
 def _plain_factors(cells):

@@ -66,9 +66,24 @@ def _rms_of(runs):
     return mean_of(runs**2)[["value", "low", "high"]].clip(lower=0) ** 0.5
 
 
+def as_unit(estimates):
+    """Return the estimates of a control by which others can be divided."""
+    return estimates.where((estimates != 0) & np.isfinite(estimates))
+
+
+def quantile_of(sample, level):
+    """Return the weighted mean of the two runs around a rank. An infinite one with any weight wins."""
+    ordered = sorted(sample[~np.isnan(sample)])
+    if not ordered:
+        return np.nan
+    rank, weight = divmod(level * (len(ordered) - 1), 1)
+    below = ordered[int(rank)]
+    return below if weight == 0 else (1 - weight) * below + weight * ordered[int(rank) + 1]
+
+
 def in_units_of(estimate, control, *, keeps_ends):
     """Return an estimate divided by that of its control. A negative one turns the error bar over."""
-    divisor = control["value"].where(control["value"] != 0)
+    divisor = as_unit(control["value"])
     ends = estimate[["low", "high"]].div(divisor if keeps_ends else np.nan, axis=0)
     value = estimate["value"] / divisor
     return estimate.assign(value=value, low=ends.min(axis=1), high=ends.max(axis=1))
@@ -99,7 +114,7 @@ def ratio_of(values, control):
     root = (linear**2 - square * constant).clip(lower=0) ** 0.5
     return pd.DataFrame(
         {
-            "value": (a / b).where(b != 0),
+            "value": a / as_unit(b),
             "low": ((linear - root) / square).where(square > 0),
             "high": ((linear + root) / square).where(square > 0),
             "runs": ours.count(),
@@ -112,7 +127,9 @@ def spread_of(values):
     """Return the median, the quartiles, and the middle 95 % of the runs."""
     runs = pd.DataFrame(values)
     levels = {"value": 0.5, "low": 0.025, "high": 0.975, "q1": 0.25, "q3": 0.75}
-    columns = {name: runs.quantile(level) for name, level in levels.items()}
+    columns = {
+        name: [quantile_of(step, level) for step in values.T] for name, level in levels.items()
+    }
     return pd.DataFrame(columns | {"runs": runs.count()})
 
 
@@ -128,15 +145,17 @@ def box_of(sample):
     """Return Tukey's box of a flat array."""
     if len(sample) == 0:
         return pd.DataFrame({"value": [np.nan], "low": np.nan, "high": np.nan, "runs": 0})
-    q1, median, q3 = np.quantile(sample, [0.25, 0.5, 0.75])
-    is_inside = (sample >= q1 - 1.5 * (q3 - q1)) & (sample <= q3 + 1.5 * (q3 - q1))
+    q1, median, q3 = (quantile_of(sample, level) for level in (0.25, 0.5, 0.75))
+    is_inside = np.full(len(sample), True)
+    if np.isfinite(q3):
+        is_inside = (sample >= q1 - 1.5 * (q3 - q1)) & (sample <= q3 + 1.5 * (q3 - q1))
     ends = {"low": sample[is_inside].min(), "high": sample[is_inside].max()}
     box = {"value": median, "q1": q1, "q3": q3, "runs": len(sample), "dots": sample[~is_inside]}
     return pd.DataFrame([box | ends])
 
 
 def ecdf_of(sample):
-    """Return each distinct value of a flat array, with the share of values that are at most as large."""
-    distinct = np.unique(sample)
+    """Return each distinct finite value of a flat array, with the share of values that are at most as large."""
+    distinct = np.unique(sample[np.isfinite(sample)])
     shares = [np.mean(sample <= value) for value in distinct]
     return pd.DataFrame({"value": distinct, "share": shares, "runs": len(sample)})

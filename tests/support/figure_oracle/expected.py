@@ -9,9 +9,16 @@ from tests.support.figure_oracle import estimates
 from tests.support.figure_oracle.by_hand import factors_of
 from tests.support.figure_oracle.cells import Layout, control_of, grouped, lay_out
 from tests.support.figure_oracle.fields import Description
-from tests.support.figure_oracle.models import CATEGORIES
+from tests.support.figure_oracle.models import CATEGORIES, CLOCK
 from tests.support.figure_oracle.single_runs import runs_of
-from tests.support.figure_oracle.values import entry_of, is_binary, results_in, times_of, values_of
+from tests.support.figure_oracle.values import (
+    entry_of,
+    is_binary,
+    logged_times,
+    results_in,
+    times_of,
+    values_of,
+)
 
 NO_VALUES = "no run has a value"
 
@@ -49,6 +56,7 @@ class Expected:
     """Whether the curves are medians with the spread of the runs."""
     needs_runs: bool = False
     """Whether single runs must be drawn."""
+    has_stairs: bool = False
 
 
 def expectations(study, cells, description):
@@ -72,17 +80,29 @@ def expect(study, cells, description, *, averages_parts=False):
         return Expected(description, layout, [])
     is_usual = not (controls or description.kind or description.names_estimate)
     has_spread = study.has_bands and description.form == "course" and is_usual
-    curves = _Curves(study, description, layout, controls, has_spread).all()
+    with np.errstate(invalid="ignore"):  # infinite runs have no spread
+        curves = _Curves(study, description, layout, controls, has_spread).all()
     if not any(curve.has_values for curve in curves if not curve.is_theory):
         plain = controls and expect(study, cells, replace(description, relative_to={}))
         is_control = plain and not plain.layout.may_refuse
         layout = replace(layout, may_refuse="no control has a value" if is_control else NO_VALUES)
+    times = {
+        x
+        for curve in curves
+        if description.x == CLOCK
+        for x in curve.rows.dropna(subset="value")["x"]
+    }
+    if len(times) == 1:
+        layout = replace(layout, may_refuse="the logs have one time in common")
     is_theory_alone = "outcome" in description.facet and any(curve.is_theory for curve in curves)
     if is_theory_alone and not description.is_over_time:
         layout = replace(layout, may_refuse="a panel has only a theory")
     is_plain = description.form == "line" and len(description.y) == 1 and is_usual
     needs_runs = is_plain and len(factors_of(cells)) == 1 and len(study.seeds) > 1
-    return Expected(description, layout, curves, has_spread, needs_runs and len(curves) == 1)
+    has_stairs = description.x == CLOCK and not study.has_samples
+    return Expected(
+        description, layout, curves, has_spread, needs_runs and len(curves) == 1, has_stairs
+    )
 
 
 @dataclass(frozen=True)
@@ -146,7 +166,7 @@ class _Curves:
             if not self.controls:
                 return values
             divisor = self._own_estimate(self.controls[cell], entry)["value"]
-            return values / divisor.where(divisor != 0).to_numpy()
+            return values / estimates.as_unit(divisor).to_numpy()
 
         runs = runs_of(cells, curve.outcome, self.description, values_at, times)
         nothing = [name for name in ("value", "low", "high") if not self.description.has_estimate]
@@ -160,6 +180,10 @@ class _Curves:
             return pd.concat([self._dot(cell, entry) for cell in cells], ignore_index=True)
         if self.description.is_over_time:
             rows = self._estimate(cells, entry).assign(x=self._times(entry))
+            if x == CLOCK:
+                points = [*cells, *(self.controls[cell] for cell in cells if self.controls)]
+                own = rows["x"].isin(set().union(*map(logged_times, points)))
+                rows = rows[own] if own.any() else rows
             return _without_unsampled_steps(rows)
         marks = grouped(cells, [x])
         rows = [
@@ -240,13 +264,17 @@ class _Curves:
 
     def _values(self, cell, entry):
         formula = self.study.outcomes.get(entry, entry)
-        return values_of(cell, formula, self.description.x, self._times(entry))
+        times = self._times(entry)
+        values = values_of(cell, formula, self.description.x, times)
+        if self.description.x == CLOCK and self.study.has_samples:  # nothing is known between them
+            return np.where(np.isin(times, [*logged_times(cell)]), values, np.nan)
+        return values
 
     def _lacks_runs(self, points, entry):
         if self.description.y[0] in CATEGORIES:
             return any(None in cell.runs for cell in points)
         controls = [self.controls[cell] for cell in points if self.controls]
-        return any(np.isnan(self._values(cell, entry)).any() for cell in points + controls)
+        return not all(np.isfinite(self._values(cell, entry)).all() for cell in points + controls)
 
     def _is_never_negative(self, cells, entry):
         controls = [self.controls[cell] for cell in cells if self.controls]
@@ -271,7 +299,7 @@ def _counts_for(cell, category, entry):
 
 def _divided(values, control):
     mean = pd.DataFrame(control).mean()
-    return values / mean.where(mean != 0).to_numpy()
+    return values / estimates.as_unit(mean).to_numpy()
 
 
 def _drawn_once(curves):

@@ -174,7 +174,7 @@ def _judge_crosses(curves, panel, expected):
     for cross in crosses:
         if not any(is_at(cross, *gap) for gap in gaps + incomplete):
             yield Mismatch("unexpected cross", f"{panel.headings} {cross}")
-    has_note = "without a value" in panel.notes
+    has_note = "without a value" in panel.notes or "infinite runs count" in panel.notes
     is_told = has_note and (description.form == "box" or not description.has_estimate)
     if description.form != "scatter" and not description.is_over_time and not is_told:
         for curve, x in gaps:

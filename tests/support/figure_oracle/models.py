@@ -6,7 +6,9 @@ panel or colour is also at the wrong height. The shape of the model adds:
     numbers   categories: `winner` may be None, and `first_goal` is a number or a word
     stepper   a class whose runs may stop early, with three series
     tables    a short table, a longer one with a narrow peak, and a list whose length varies
-    events    a log with a clock, ties, and a late first event
+    events    a log with a clock, ties, and a late first event, or samples at intervals that depend on the dose
+
+`repair` is infinite in the runs in which the repair never comes. So is a stepper's `forecast`, from its third step.
 """
 
 from tests.support.figure_oracle.studies import LEVELS
@@ -25,6 +27,8 @@ FORMULAS_OF_SERIES = {
     "events": ("log.queue + log.busy",),
 }
 CLOCK = "log.time"
+FORMULAS_OF_THE_CLOCK = ("log.busy / (log.time + 1)", "log.queue - log.time / 4")
+SOMETIMES_INFINITE = ("repair", "repair / size", "forecast")
 
 COMMON = """\
 import random
@@ -33,6 +37,7 @@ WORDS = {words!r}
 FAILING = {failing!r}
 MISSING = {missing!r}
 LENGTH = {length}
+HAS_SAMPLES = {has_samples}
 WINNERS = "red blue green amber pink teal plum gold rust navy lime".split()[:{n_winners}]
 
 
@@ -45,7 +50,9 @@ def start(point, seed):
     luck = random.Random(seed).uniform(0.8, 1.2)
     is_missing = any(point == bad and seed in seeds for bad, seeds in MISSING)
     is_extinct = point["dose"] == 1 or rng.random() < 0.2
+    is_repaired = random.Random(f"repair {{seed}} {{level:.6f}}").random() > point["dose"] % 3 / 4
     return rng, level * luck, {{
+        "repair": 40 / level + 3 * luck if is_repaired else float("inf"),
         "cost": level * luck + rng.random() + (level if rng.random() < 0.1 else 0),
         "gain": level - 18 + rng.gauss(0, 2),
         "cases": 0.0 if is_extinct else luck * rng.uniform(1, 2) * level * 7 ** point["dose"] / 9,
@@ -80,6 +87,8 @@ BODIES = {
         queue = level + rng.randrange(9)
         results["log"].append({"time": time, "queue": queue, "busy": rng.uniform(2, 9)})
         time = round(time + (0 if rng.random() < 0.15 else rng.uniform(0.2, 3)), 3)
+    for row, sample in enumerate(results["log"] if HAS_SAMPLES else ()):
+        sample["time"] = row * (1 + dose % 2) / 2
 """,
 }
 CLASS = """
@@ -88,7 +97,7 @@ class model:
         self.rng, self.level, self.results = start({point}, seed)
         self.last = LENGTH * (1.4 - dose / 6) * self.rng.uniform(0.5, 1)
         self.time, self.running = 0, True
-        self.results.update(ill=1.5, well=1.5, burnt=0.0)
+        self.results.update(ill=1.5, well=1.5, burnt=0.0, forecast=1.5)
 
     def step(self):
         self.time += 1
@@ -97,6 +106,7 @@ class model:
         if self.time == 2 and self.results["delay"] != self.results["delay"]:
             self.results["well"] = float("nan")
         self.results["burnt"] += 0 if self.time < 2 else self.level * self.rng.uniform(1, 2)
+        self.results["forecast"] = self.time + (self.level if self.time < 3 else self.results["repair"])
         self.running = self.time < max(3, self.last)
 
     def metrics(self):
@@ -111,6 +121,7 @@ def source_of(study):
         failing=study.failing,
         missing=study.missing,
         length=study.length,
+        has_samples=study.has_samples,
         n_winners=study.n_winners,
     )
     template = CLASS if study.shape == "stepper" else FUNCTION

@@ -2,8 +2,10 @@
 
 from itertools import product
 
+import numpy as np
+
 from tests.support.figure_oracle.cells import grouped
-from tests.support.figure_oracle.models import CATEGORIES, CLOCK
+from tests.support.figure_oracle.models import CATEGORIES, CLOCK, FORMULAS_OF_THE_CLOCK
 from tests.support.figure_oracle.outlines import MAX_WHOLE
 from tests.support.figure_oracle.studies import SIZE_FORMULA
 from tests.support.figure_oracle.titles import ROLES, SHOWN
@@ -25,6 +27,7 @@ def situations_of(study, expected):
     has_zero = any((curve.rows["value"] == 0).any() for curve in curves)
     forms = ("line", "course", "scatter", "heatmap", "box", "ecdf", "shares", "bar", "phases")
     found = _of_estimates_and_words(study, expected, measured)
+    found |= _of_hard_numbers(study, expected, measured)
     found = {name: holds and bool(curves) for name, holds in found.items()}
     return (
         {name: form == name and bool(curves) for name in forms}
@@ -107,6 +110,33 @@ def _of_estimates_and_words(study, expected, measured):
         "title of a value above a panel": not of_values.isdisjoint(layout.facet),
         "scenarios": layout.may_average_parts,
         "scenarios on an axis": description.x == "part",
+    }
+
+
+def _of_hard_numbers(study, expected, measured):
+    description = expected.description
+    is_clock = description.x == CLOCK
+    is_infinite = {
+        name: any(np.isinf(curve.rows[name]).any() for curve in measured if name in curve.rows)
+        for name in ("value", "q3")
+    }
+    points = [[run for run in cell.runs if run] for cell in expected.layout.cells]
+    has_infinite_run = any(np.isinf(run["repair"]).any() for runs in points for run in runs)
+    is_repair = has_infinite_run and description.y[0].startswith("repair")
+    return {
+        "median of infinite runs": is_repair and description.estimator == "median",
+        "infinite quartile": description.form == "box" and is_infinite["q3"],
+        "ecdf of infinite runs": is_repair and description.form == "ecdf",
+        "infinite mean over time": description.x == "step"
+        and is_infinite["value"]
+        and not (description.estimator or expected.has_spread),
+        "formula of the clock": description.y[0] in FORMULAS_OF_THE_CLOCK
+        and expected.has_stairs
+        and description.has_estimate,
+        "logs that end early": is_clock
+        and description.has_estimate
+        and any(len({run[CLOCK][-1] for run in runs}) > 1 for runs in points),
+        "ratio of samples": is_clock and study.has_samples and "dose" in description.relative_to,
     }
 
 

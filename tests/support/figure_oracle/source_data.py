@@ -135,8 +135,10 @@ def _agrees(row, wanted, names):
     if "top" in names:
         pairs.append((row["top"] - row["bottom"], wanted["value"]))
     for name in set(LISTS) & set(names):
-        listed = sorted(map(float, re.findall(r"-?\d[\d.e+-]*", str(row[name]))))
+        listed = sorted(map(float, re.findall(r"-?(?:\d[\d.e+-]*|inf)", str(row[name]))))
         dots = sorted(dot for dot in wanted.get("dots", ()) if not math.isnan(dot))
+        if name == "single_runs":
+            dots = list(filter(math.isfinite, dots))
         if listed or name == "outliers":  # a curve need not show its runs
             pairs += zip_longest(listed, dots, fillvalue=math.nan)
     return all(

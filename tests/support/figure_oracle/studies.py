@@ -38,6 +38,8 @@ class Study:
     """The steps of the longest series, or the events of a log."""
     n_winners: int
     has_bands: bool
+    has_samples: bool
+    """Whether a log has samples at equal intervals, and not events."""
     outcomes: dict
     titles: dict
 
@@ -52,7 +54,8 @@ class Study:
         return (
             f"{self.shape} of length {self.length}, parts {self.parts}, defaults {self.defaults}, "
             f"seeds {self.seeds}, failing {self.failing}, missing {self.missing}, "
-            f"bands {self.has_bands}, outcomes {self.outcomes}, titles {self.titles}"
+            f"bands {self.has_bands}, samples {self.has_samples}, "
+            f"outcomes {self.outcomes}, titles {self.titles}"
         )
 
 
@@ -100,6 +103,7 @@ def draw_study(seed):
         length=rng.choice(lengths.get(shape, [1])),
         n_winners=rng.choice([2, 3, 9, 11]),
         has_bands=shape != "numbers" and rng.random() < 0.3,
+        has_samples=shape == "events" and random.Random(f"samples {seed}").random() < 0.35,
         outcomes=dict(list(outcomes.items())[: rng.choice([1, 1, 2])]),
         titles=_draw_titles(random.Random(f"titles {seed}"), parts, points),
     )

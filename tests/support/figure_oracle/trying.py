@@ -11,6 +11,8 @@ from tests.support.figure_oracle.defaults import judge_default
 from tests.support.figure_oracle.descriptions import draw_descriptions
 from tests.support.figure_oracle.expected import NO_VALUES, expectations
 from tests.support.figure_oracle.fields import Description
+from tests.support.figure_oracle.finite import finite
+from tests.support.figure_oracle.functions import judge_function
 from tests.support.figure_oracle.glossary import Glossary
 from tests.support.figure_oracle.judging import Mismatch, judge, judge_reading
 from tests.support.figure_oracle.picture import Unreadable
@@ -55,16 +57,22 @@ def try_study(seed, folder, *, numbers=None, with_csv=True):
     """Return a verdict on each figure of a seed, or on those with these numbers."""
     study = draw_study(seed)
     cells = run_by_hand(study)
+    descriptions = draw_descriptions(study, cells)
     with chdir(folder):
         results = run_study(study, folder)
         verdicts = [
             Verdict(study, number, each, *_try(study, cells, each, results, folder, with_csv))
-            for number, each in enumerate(draw_descriptions(study, cells))
+            for number, each in enumerate(descriptions)
             if numbers is None or number in numbers
         ]
         first = next((verdict for verdict in verdicts if "Altair" in verdict.drawn), None)
         if first and draw_svg(results, first.description) != first.drawn["Altair"]:
             first.mismatches.append(Mismatch("depends on earlier figures", "it differs afterwards"))
+        number = len(descriptions)
+        if seed % 3 == 0 if numbers is None else number in numbers:
+            mismatches = judge_function(seed, folder)
+            function = Description(y=("figures.py:bars",))
+            verdicts.append(Verdict(study, number, function, mismatches, {"function": None}))
     return verdicts
 
 
@@ -100,6 +108,7 @@ def judge_drawn(library, drawn, study, cells, description, expected):
     """Return the mismatches of one library's picture. The default figure has no `expected`."""
     if expected and expected.layout.must_refuse:
         return [Mismatch("not refused", expected.layout.may_refuse)]
+    expected = expected and finite(expected)
     glossary = Glossary(study, description)
     try:
         picture = LIBRARIES[library][1](drawn, glossary)

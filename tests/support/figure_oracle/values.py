@@ -7,7 +7,7 @@ import re
 
 import numpy as np
 
-from tests.support.figure_oracle.models import CLOCK
+from tests.support.figure_oracle.models import CLOCK, SOMETIMES_INFINITE
 from tests.support.figure_oracle.studies import LEVELS
 
 NAME = re.compile(r"max\([\w.]+\)|[a-z_][\w.]*(?:=\w+)?")
@@ -28,7 +28,7 @@ def _evaluate(formula, look_up):
     code = NAME.sub(lambda name: f"look_up({name[0]!r})", formula)
     with np.errstate(all="ignore"):
         value = eval(code, {"look_up": lambda name: np.asarray(look_up(name), dtype=float)})
-    return np.where(np.isfinite(value), value, np.nan)
+    return np.where(np.isfinite(value) | (formula in SOMETIMES_INFINITE), value, np.nan)
 
 
 def _final(run, name):
@@ -41,6 +41,7 @@ def _final(run, name):
 
 
 def _course(run, name, x, times):
+    """On a clock, all names come from the run's latest row, the clock too."""
     series = run[name]
     if x == "step":
         return [series[min(step, len(series) - 1)] for step in times]
@@ -75,9 +76,13 @@ def values_of(cell, formula, x=None, times=None, *, is_cut=True):
 
 
 def _is_logged(cell, times):
-    """A point's curve begins when all its runs have had an event, and ends with its last event."""
+    """A point's curve begins when all its runs have had an event, and ends with the first log."""
     clocks = [run[CLOCK] for run in cell.runs if run] or [[np.nan]]
-    return (times >= max(each[0] for each in clocks)) & (times <= max(each[-1] for each in clocks))
+    return (times >= max(each[0] for each in clocks)) & (times <= min(each[-1] for each in clocks))
+
+
+def logged_times(cell):
+    return {time for run in cell.runs if run for time in run[CLOCK]}
 
 
 def times_of(cells, formula, description):

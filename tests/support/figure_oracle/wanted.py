@@ -9,7 +9,6 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from tests.support.figure_oracle.expected import Curve, Expected
-from tests.support.figure_oracle.models import CLOCK
 from tests.support.figure_oracle.outlines import (
     MAX_WHOLE,
     SPAN,
@@ -152,6 +151,9 @@ class _Wishes:
 
     def box(self):
         for row in self.filled:
+            if math.isnan(row["q1"]):  # an infinite quartile
+                yield Wanted(("dot",), _at(row["x"], row["value"]), True, [row])
+                continue
             yield Wanted(("median",), _at(row["x"], row["value"]), True, [row])
             yield self._range(row, "q1", "q3", is_required=True)._replace(kinds=("box",))
             yield self._range(row, "low", "high", is_required=True)
@@ -213,7 +215,7 @@ class _Wishes:
 
     def _broken_band(self, pieces, has_ends):
         """Thinning may drop a short piece of a band, and bridge a short gap between two pieces."""
-        in_steps = self.expected.description.x == CLOCK
+        in_steps = self.expected.has_stairs
         reach = SPAN * len(self.rows)
         places = {row["x"]: place for place, row in enumerate(self.rows)}
         groups = [[pieces[0]]]
@@ -260,7 +262,7 @@ class _Wishes:
                 mark,
                 stretch,
                 partial(has_height, mark),
-                in_steps=description.x == CLOCK,
+                in_steps=self.expected.has_stairs,
                 may_thin=description.is_over_time and self.curve.n_times > MAX_WHOLE,
                 keeps_extremes=keeps_extremes,
             )
