@@ -38,11 +38,11 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.editing import EditedFiles
 from quorumlab.sim_core.user_models.isolation import Isolation, forced_by
-from quorumlab.sim_core.user_models.model_process.calling.recorded_defaults import without_defaults
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import HEAD_START
+from quorumlab.sim_core.user_models.model_process.recorded_defaults import without_defaults
 from quorumlab.sim_core.user_models.model_process.startup._quorumlab_writers import WRITER
 from quorumlab.sim_core.user_models.parameters import Call, call_of
 from quorumlab.sim_core.user_models.process import ModelProcess

@@ -54,7 +54,6 @@ from .calling.loading import (
     locate,
     own_modules,
 )
-from .calling.recorded_defaults import without_computed
 from .calling.reporters import BadReporter, Reporters
 from .calling.seeds import Seeds, with_seeds
 from .calling.source import names_used_as_seeds, syntax_trees, words_in
@@ -77,6 +76,7 @@ from .reading.kept_tables import keep
 from .reading.report import Report
 from .reading.returned import metrics_of, unpacked
 from .reading.text import ResultFile, read_printed
+from .recorded_defaults import without_computed
 from .seed_notes import NOTES
 from .trials.end import try_to_end
 from .trials.own_way import run_own_way

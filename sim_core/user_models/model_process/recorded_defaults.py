@@ -14,8 +14,7 @@ from collections.abc import Callable, Iterable
 from functools import cache
 from typing import Any
 
-from ..protocol import Values
-from .source import syntax_trees
+from .protocol import Values
 
 IsLeftOut = Callable[[tuple[str, ...], str], bool]
 """Takes the names that lead to a string, and the string."""
@@ -29,6 +28,8 @@ def without_computed(signatures: Values, factory: Any, own_files: Iterable[str])
 
     @cache
     def literals() -> set[str]:
+        from .calling.source import syntax_trees  # the driver imports this module too
+
         modules = (
             getattr(each, "__module__", "") for each in getattr(factory, "__mro__", [factory])
         )
