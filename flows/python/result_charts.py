@@ -25,6 +25,7 @@ from quorumlab.sim_core.findings.of_study import figures_of, source_of, unused_t
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import for_file
+from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 from quorumlab.tasks.report.figure_functions import project_of
 from quorumlab.tasks.report.notebook import notebook_view
@@ -86,14 +87,18 @@ class ResultCharts:
 
     def _of_function(self, name: str, *, is_for_matplotlib: bool) -> Any:
         """Call the function of a study's figure in this process, and return its picture."""
+        start_matplotlib()
         from matplotlib.figure import Figure as MatplotlibFigure
 
         from quorumlab.flows.python.figure_calls import called
         from quorumlab.sim_core.findings.plotting.assembly import for_notebooks
+        from quorumlab.sim_core.findings.plotting.files import embed_fonts
         from quorumlab.sim_core.findings.plotting.style import paper_style
 
         with paper_style(self._project, keeps_changes=True):
             picture, _ = called(self.config.figure_functions[name], self._project, self)
+            if isinstance(picture, MatplotlibFigure):
+                embed_fonts(picture)
         if isinstance(picture, MatplotlibFigure) != is_for_matplotlib:
             library, method = ("Altair", "plot") if is_for_matplotlib else ("Matplotlib", "figure")
             raise UserError(f"the figure {name} is drawn with {library}. Use {method}({name!r})")
@@ -101,6 +106,7 @@ class ResultCharts:
 
     def _figure(self, name: str | None, fields: Mapping[str, Any], ax: Any) -> MatplotlibFigure:
         """Return the picture of a study's figure with some fields replaced, or that of these fields alone."""
+        start_matplotlib()
         import numpy as np
 
         from quorumlab.sim_core.findings.plotting.assembly import figure_of

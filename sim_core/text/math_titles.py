@@ -18,6 +18,7 @@ from functools import lru_cache
 
 from quorumlab.sim_core.text.escaping import printable
 from quorumlab.sim_core.text.latex import for_latex
+from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 
 FORMULA = re.compile(r"(?<!\\)\$(?![ )\]/,])((?:\\.|[^$\\])+?)(?<![ (\[/])\$(?!\d)", re.DOTALL)
 LOST_BACKSLASHES = str.maketrans({"\a": r"\a", "\b": r"\b", "\f": r"\f", "\n": r"\n", "\r": r"\r", "\t": r"\t", "\v": r"\v", "\x1b": r"\e"})  # fmt: skip
@@ -26,7 +27,12 @@ UNPROTECTED = str.maketrans("\ue000\ue001", " \n")
 RAISED = dict(zip("0123456789+-=()in", "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁼⁽⁾ⁱⁿ", strict=True))
 LOWERED = dict(zip("0123456789+-=()", "₀₁₂₃₄₅₆₇₈₉₊₋₌₍₎", strict=True))
 ACCENTS = {"hat": "\u0302", "tilde": "\u0303", "bar": "\u0304", "overline": "\u0304", "dot": "\u0307"}  # fmt: skip
-FONTS = re.compile(r"\\(math[a-z]+|text(it|bf|rm)?|rm|it|bf|operatorname|left|right)(?![A-Za-z]) ?")
+COMMAND = re.compile(r"\\([A-Za-z]+|.)")
+SYNONYMS = {"le": "leq", "ge": "geq", "tfrac": "frac", "lvert": "vert", "rvert": "vert", "lVert": "Vert", "rVert": "Vert", "bm": "boldsymbol", "land": "wedge", "lor": "vee"}  # fmt: skip
+"""Commands of LaTeX that Matplotlib knows only by another name."""
+FONTS = re.compile(
+    r"\\(math[a-z]+|text(it|bf|rm)?|rm|it|bf|operatorname|boldsymbol|left|right)(?![A-Za-z]) ?"
+)
 
 
 def for_matplotlib(title: str, *, uses_latex: bool = False) -> str:
@@ -97,7 +103,7 @@ def _parts(title: str) -> Iterator[tuple[str, bool]]:
     """Yield each part of a title, and whether it is a formula."""
     start = 0
     for found in FORMULA.finditer(title):
-        formula = found[1].translate(LOST_BACKSLASHES)
+        formula = COMMAND.sub(_known_name, found[1].translate(LOST_BACKSLASHES))
         if _can_be_typeset(formula):
             yield title[start : found.start()].replace(r"\$", "$"), False
             yield formula, True
@@ -105,8 +111,13 @@ def _parts(title: str) -> Iterator[tuple[str, bool]]:
     yield title[start:].replace(r"\$", "$"), False
 
 
+def _known_name(command: re.Match[str]) -> str:
+    return "\\" + SYNONYMS.get(command[1], command[1])
+
+
 @lru_cache(maxsize=1024)
 def _can_be_typeset(formula: str) -> bool:
+    start_matplotlib()
     from matplotlib.mathtext import MathTextParser  # slow
 
     try:
@@ -126,7 +137,7 @@ def _in_unicode(formula: str) -> str:
     formula = re.sub(r"\\[,;:! ]|\\q?quad", " ", formula)
     formula = re.sub(r"\\([A-Za-z]+)", _symbol, formula)
     formula = re.sub(r"([_^])(?:\{([^{}]*)\}|([^\\{]))", _script, formula)
-    formula = re.sub(r"\\([a-z]+) ?(?:\{(\w)\}|(?<= )(\w))(?!\{)", _accent, formula)
+    formula = re.sub(r"\\([a-z]+) ?(?:\{(\w)\}|(?:(?<= )|(?![a-z]))(\w))(?!\{)", _accent, formula)
     formula = re.sub(r"\\d?frac\{([^{}]*)\}\{([^{}]*)\}", _fraction, formula)
     formula = re.sub(r"\\sqrt\{([^{}]*)\}", lambda found: f"√{_grouped(found[1])}", formula)
     return re.sub(r"\\(.)|[{}]", lambda found: found[1] or "", formula)

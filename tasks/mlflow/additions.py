@@ -20,7 +20,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.mlflow.client import search_runs
 from quorumlab.tasks.mlflow.creation import OWN_RUN
-from quorumlab.tasks.mlflow.list_names import SOURCE_TYPE
+from quorumlab.tasks.mlflow.list_names import DIGEST
 from quorumlab.tasks.mlflow.names import OUTCOME, RESULT
 
 if TYPE_CHECKING:
@@ -139,7 +139,7 @@ def additions_to(
         datasets=[
             each
             for each in (run.inputs.dataset_inputs if run.inputs else [])
-            if each.dataset.source_type != SOURCE_TYPE
+            if each.dataset.digest != DIGEST
         ],
         has_models=bool(run.outputs and run.outputs.model_outputs),
     )

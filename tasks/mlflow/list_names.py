@@ -25,7 +25,7 @@ SHOWN_INPUT = 32
 MAX_NAME = 200
 MAX_POINTS = 300
 """Each input costs a request, and a longer list is too long to read."""
-SOURCE_TYPE = "quorumlab.point"
+DIGEST = "point"
 """Tells these inputs from the data sets that users have logged."""
 
 
@@ -49,5 +49,5 @@ def show_names(client: MlflowClient, names: Mapping[str, str], run_ids: Mapping[
 
     for label, run_id in run_ids.items():
         if label in names:
-            values = Dataset(names[label], digest="point", source_type=SOURCE_TYPE, source="{}")
+            values = Dataset(names[label], digest=DIGEST, source_type="code", source='{"tags": {}}')
             client.log_inputs(run_id, [DatasetInput(values)])

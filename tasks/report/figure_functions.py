@@ -21,10 +21,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import listed, similar_names
 from quorumlab.tasks.child_process import ChildProcess
 
@@ -77,8 +79,11 @@ def expect_functions(config: ExperimentConfig) -> None:
 
     Raises:
         ConfigurationError: It does not.
+        UserError: The figures cannot be drawn, because the `matplotlibrc` cannot be decoded.
     """
     project = project_of(config, config.workspace)
+    if config.named_figures and Path(SETTINGS_FILE).is_file():
+        start_matplotlib()
     for figure, function in config.figure_functions.items():
         file, _, name = function.rpartition(":")
         problem = _problem_of(project / file, file, name)

@@ -25,6 +25,7 @@ from quorumlab.sim_core.findings.of_study import figures_of
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.math_titles import as_plain
+from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.tasks.report.figure_functions import FUNCTIONS, Drawn, Request, project_of
 
 if TYPE_CHECKING:  # they are slow to import
@@ -166,6 +167,7 @@ def draw_tables(
     Raises:
         UserError: The project's `matplotlibrc` cannot be read or used.
     """
+    start_matplotlib()
     from quorumlab.sim_core.findings.charts.source_data import csv_of_frames  # these are slow
     from quorumlab.sim_core.findings.figures.captions import caption_of
     from quorumlab.sim_core.findings.plotting.assembly import figure_of

@@ -20,6 +20,7 @@ from quorumlab.sim_core.findings.figures.axes import Axis, factor_axis
 from quorumlab.sim_core.findings.figures.finite import finite
 from quorumlab.sim_core.findings.figures.table import FigureTable
 from quorumlab.sim_core.findings.plotting import panels, scales
+from quorumlab.sim_core.findings.plotting.files import embed_fonts
 from quorumlab.sim_core.findings.plotting.keys import add_legend
 from quorumlab.sim_core.findings.plotting.lettering import characters_in, lettered
 from quorumlab.sim_core.findings.plotting.looks import Looks
@@ -74,6 +75,7 @@ def figure_of(
         above = _fill(figure, all_axes, slots, tables, size, is_own=True)
         if not has_size:
             figure.set_figheight(height + above)
+        embed_fonts(figure)
     return for_notebooks(figure)
 
 

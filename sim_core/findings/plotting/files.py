@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import io
+import logging
 import re
+import sys
 import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
+from logging.handlers import BufferingHandler
 from typing import Any
 
+import matplotlib as mpl
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.gridspec import GridSpec, SubplotParams
@@ -16,12 +21,14 @@ from matplotlib.layout_engine import ConstrainedLayoutEngine
 from matplotlib.text import Text
 from matplotlib.transforms import ScaledTranslation
 
+from quorumlab.sim_core.findings.plotting.fonts import TYPE_3, cff_fonts, font_settings
 from quorumlab.sim_core.findings.plotting.named_steps import LABEL
 from quorumlab.sim_core.text.escaping import printable
 
 SUFFIXES = (".svg", ".png", ".pdf")
 WITHOUT_DATE = {".svg": {"Date": None}, ".png": {}, ".pdf": {"CreationDate": None}}
 LACKING_GLYPH = re.compile(r"Glyph (\d+) .*missing from")
+LACKING_FONT = re.compile(r"findfont: Font family \[?'(.+?)'\]? not found")
 
 
 def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) -> dict[str, bytes]:
@@ -44,11 +51,22 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
     for suffix in suffixes:
         file = io.BytesIO()
         metadata = {"Title": printable(title), **WITHOUT_DATE[suffix]}
-        figure.savefig(file, format=suffix[1:], metadata=metadata, **options)
+        with mpl.rc_context(font_settings(figure, suffix)):
+            Figure.savefig(figure, file, format=suffix[1:], metadata=metadata, **options)
         content = file.getvalue()
         # Like our other SVG files, it begins with its element, so that a page can include it.
         contents[suffix] = content[content.index(b"<svg") :] if suffix == ".svg" else content
     return contents
+
+
+def embed_fonts(figure: Figure) -> None:
+    """Let a figure's `savefig` embed fonts in a PDF as the present style does, also after that has ended."""
+    figure.savefig = partial(_save, figure, mpl.rcParams["pdf.fonttype"])  # type: ignore[method-assign]
+
+
+def _save(figure: Figure, fonttype: int, *arguments: Any, **options: Any) -> None:
+    with mpl.rc_context({"pdf.fonttype": TYPE_3 if cff_fonts(figure) else fonttype}):
+        Figure.savefig(figure, *arguments, **options)
 
 
 def _lift_headings(axes: Axes, figure: Figure) -> None:
@@ -97,19 +115,49 @@ def _has_unspaced_panels(figure: Figure) -> bool:
 @contextmanager
 def noting_warnings(notes: list[str]) -> Iterator[None]:
     """Turn the warnings of a block that concern its picture into sentences, each once."""
-    with warnings.catch_warnings(record=True) as caught:
+    with warnings.catch_warnings(record=True) as caught, _kept_log() as logged:
         warnings.simplefilter("ignore")
         warnings.simplefilter("always", UserWarning)
         yield
     lacking: dict[str, None] = {}
-    for message in dict.fromkeys(str(warning.message) for warning in caught):
+    fonts: dict[str, None] = {}
+    for message in dict.fromkeys([*(str(warning.message) for warning in caught), *logged]):
         match = LACKING_GLYPH.match(message)
         if match:
             lacking[chr(int(match[1]))] = None
+        elif font := LACKING_FONT.match(message):
+            fonts[font[1]] = None
         elif "is non-interactive, and thus cannot be shown" not in message:  # `plt.show()`
             notes.append(" ".join(message.split()))
+    if fonts:
+        notes.append(
+            f"Matplotlib finds no font {', '.join(fonts)}, and uses another. Install it and delete "
+            f"the files fontlist-* in {mpl.get_cachedir()}, or name another font in matplotlibrc"
+        )
     if lacking:
         notes.append(
-            f"the font lacks the characters {''.join(lacking)}. Name a font that has them in the "
-            "file matplotlibrc, as in `font.family: Noto Sans CJK JP`"
+            f"the font lacks the characters {''.join(lacking)}. Name a TrueType font that has them "
+            "in the file matplotlibrc, as in `font.family: IPAGothic` for Japanese"
         )
+
+
+@contextmanager
+def _kept_log() -> Iterator[list[str]]:
+    """Yield a list that gets Matplotlib's logged warnings after the block, in place of the terminal.
+
+    Matplotlib logs a missing font at each use, which is hundreds of times for one figure.
+    """
+    logger = logging.getLogger("matplotlib")
+    handler = BufferingHandler(sys.maxsize)
+    handler.setLevel(logging.WARNING)
+    messages: list[str] = []
+    did_propagate = logger.propagate
+    logger.propagate = False
+    logger.addHandler(handler)
+    try:
+        yield messages
+    finally:
+        logger.removeHandler(handler)
+        logger.propagate = did_propagate
+        messages.extend(record.getMessage() for record in handler.buffer)
+        handler.close()

@@ -19,6 +19,7 @@ from matplotlib.rcsetup import cycler
 from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.colours import IN_PRINT
+from quorumlab.sim_core.text.matplotlib_start import SAVE_AS_UTF_8
 
 SIZE = "figure.figsize"
 COLUMN = [3.4, 2.5]
@@ -49,7 +50,7 @@ FOR_PAPER: dict[str, Any] = {
     "savefig.dpi": 300,
     "pdf.fonttype": 42,  # publishers refuse the default, Type 3
     "ps.fonttype": 42,
-    "svg.fonttype": "none",  # text stays text, for a drawing program
+    "svg.fonttype": "none",  # text stays text, for a drawing program; but see `fonts.py`
     "svg.hashsalt": "quorumlab",  # or the IDs in a file are random
 }
 OF_THE_PROCESS = ("backend", "backend_fallback", "interactive")
@@ -67,9 +68,15 @@ def paper_style(project: Path, *, keeps_changes: bool = False) -> Iterator[bool]
     of_project = _of_project(project / SETTINGS_FILE)
     names = [name for name in mpl.rcParamsDefault if name not in OF_THE_PROCESS]
     defaults = {name: mpl.rcParamsDefault[name] for name in names}
-    changes = {name: mpl.rcParams[name] for name in names if mpl.rcParams[name] != defaults[name]}
+    changes = {
+        name: mpl.rcParams[name] for name in names if _differs(mpl.rcParams[name], defaults[name])
+    }
     with mpl.rc_context(defaults | FOR_PAPER | of_project | (changes if keeps_changes else {})):
         yield SIZE in of_project or list(mpl.rcParams["figure.figsize"]) != COLUMN
+
+
+def _differs(value: object, default: object) -> bool:
+    return value is not default and repr(value) != repr(default)  # a value may hold arrays
 
 
 def _of_project(file: Path) -> dict[Any, Any]:
@@ -78,7 +85,6 @@ def _of_project(file: Path) -> dict[Any, Any]:
     try:
         settings = mpl.rc_params_from_file(file, fail_on_error=True, use_default_template=False)
     except (OSError, ValueError) as error:
-        raise UserError(
-            f"{SETTINGS_FILE} cannot be read: {error}. Correct it, and save it as UTF-8"
-        ) from error
+        advice = SAVE_AS_UTF_8 if isinstance(error, UnicodeError) else "Correct it"
+        raise UserError(f"{SETTINGS_FILE} cannot be read: {error}. {advice}") from error
     return {name: settings[name] for name in settings if name not in OF_THE_PROCESS}

@@ -1,6 +1,7 @@
 """MLflow's list tells points apart, and scripts still find them by their labels."""
 
 from mlflow import MlflowClient
+from mlflow.data import get_source
 
 from tests.support.commands.projects import ran, write
 
@@ -26,3 +27,4 @@ def test_long_labels_are_listed_by_their_values_and_found_by_their_names(tmp_pat
     ran("-m", "--model", "m.py:f", *sweep, "experiment.replicates=2", "tracking=mlflow_local")
     points = client.search_runs(groups, "tags.`quorumlab.kind` = 'point'")
     assert {len(run.inputs.dataset_inputs) for run in points} == {1}
+    assert get_source(points[0].inputs.dataset_inputs[0]).to_dict() == {"tags": {}}

@@ -44,6 +44,8 @@ def test_title_without_a_formula_is_shown_as_it_is(title):
         ("Rate $\beta$ and $\tau$ in double quotes", "Rate β and τ in double quotes"),
         (r"$\hat{p}$ at $N_1 = 5$ for $3", "p\u0302 at N₁ = 5 for $3"),
         (r"$\sqrt{n}$ and $\log n$", "√n and log n"),
+        (r"$\hat\beta \le \tfrac{1}{2}$", "β\u0302 ≤ 1/2"),
+        (r"$\lvert\boldsymbol{\mu}\rvert \ge \bm{x}$", "|μ| ≥ x"),
         (r"${}^{14}$C in \$", "¹⁴C in $"),
     ],
 )

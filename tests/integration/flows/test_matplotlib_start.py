@@ -1,4 +1,4 @@
-"""Jupyter's kernel names a backend of Matplotlib that another environment lacks."""
+"""What can keep Matplotlib from starting: the backend of a Jupyter kernel, and its settings file."""
 
 import os
 import subprocess
@@ -34,3 +34,18 @@ def test_model_does_not_inherit_it(tmp_path, monkeypatch):
     write({"m.py": MODEL})
     done = ran("--model", "m.py:f", "experiment.replicates=1")
     assert done.values("is_agg") == [1]
+
+
+def test_settings_in_utf_16_are_refused_before_the_runs(tmp_path):
+    (tmp_path / "m.py").write_text(MODEL)
+    (tmp_path / "matplotlibrc").write_text("font.size: 9", "utf-16")
+    arguments = "run --model m.py:f experiment.replicates=1 +figures.a.y=is_agg orchestrator=none"
+    done = subprocess.run(
+        [sys.executable, "-m", "quorumlab", *arguments.split()],
+        cwd=tmp_path,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 2
+    assert "matplotlibrc cannot be read" in done.stderr
