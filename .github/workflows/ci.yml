@@ -60,7 +60,7 @@ jobs:
     timeout-minutes: 45
     defaults:
       run:
-        shell: bash
+        shell: powershell # version 5.1, which comes with Windows
     steps:
       - uses: actions/checkout@v5
         with:
@@ -68,10 +68,18 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
-      - run: python -m pip install .
-      - run: quorumlab --help
-      - run: quorumlab compare tests/unit/sim_core/tables/files/clean.csv
-      - run: python -m pip install ".[all]" pytest
-      - run: quorumlab run +study=quickstart
+      - name: Follow the README
+        run: |
+          py -3.13 -m venv .venv
+          Set-ExecutionPolicy RemoteSigned -Scope Process -Force
+          .venv\Scripts\Activate.ps1
+          python -m pip install ".[all]"
+          quorumlab run +study=quickstart
+      - run: Add-Content $env:GITHUB_PATH (Resolve-Path .venv\Scripts).Path
+      - run: py -3.13 -m venv $env:RUNNER_TEMP\base
+      - name: Install without extras
+        run: '& "$env:RUNNER_TEMP\base\Scripts\python" -m pip install .'
+      - run: '& "$env:RUNNER_TEMP\base\Scripts\python" -m quorumlab compare tests/unit/sim_core/tables/files/clean.csv'
+      - run: python -m pip install pytest
       - run: python -m pytest -c tests/windows/pytest.ini tests/windows
       - run: python -m tests.support.model_oracle.leftovers 30 1
