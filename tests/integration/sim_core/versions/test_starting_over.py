@@ -27,7 +27,7 @@ def test_unseeded_run_without_its_checkpoints_finishes(tmp_path, monkeypatch):
     stop = tmp_path / "stop"
     stop.touch()
     monkeypatch.setenv("STOP", str(stop))
-    write({"m.py": COUNTER.format(generator="SystemRandom()")})
+    write({"m.py": COUNTER.format(generator="Random(os.urandom(8))")})
     assert run("m.py:M", *NAMED, "simulation.steps=20").state == "failed"
     stop.unlink()
     shutil.rmtree("workspace/checkpoints")
