@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -130,16 +131,26 @@ def run(
         _import_shared_libraries()
     from quorumlab.flows.config.compose import compose_experiment
     from quorumlab.flows.config.own_models import warn_of_other_model
+    from quorumlab.flows.config.studies import overrides_by_study
 
-    def compose() -> Any:
+    def compose(words: Sequence[str] = overrides) -> Any:
         config, points = compose_experiment(
-            overrides, config_name=config_name, multirun=multirun, preview=start_services
+            words, config_name=config_name, multirun=multirun, preview=start_services
         )
-        warn_of_other_model(config, overrides)
+        warn_of_other_model(config, words)
         return config, points
 
     if watch and dry_run:
         raise UserError("--watch runs the experiment, and --dry-run does not. Leave one out")
+    if multirun and (studies := overrides_by_study(overrides, config_name)):
+        if watch:
+            raise UserError(
+                f"--watch follows one study. Choose one, as in +study={next(iter(studies))}"
+            )
+        from quorumlab.flows.cli.commands.run_studies import run_studies
+
+        run_studies(studies, compose, Console(highlight=False), dry_run=dry_run)
+        return
     if watch:
         from quorumlab.flows.cli.watch.loop import Watch
 

@@ -16,7 +16,8 @@ and briefly tests the model (`sim_core.user_models`). `values.read_values` stops
 
 1. `overrides` checks the overrides that the user has typed. `names`, `metric_overrides` and `given`
    deal with keys and values that Hydra's grammar cannot express.
-2. `sweeps` expands the sweeps into one list of overrides for each combination.
+2. `sweeps` expands the sweeps into one list of overrides for each combination. `studies` splits
+   a sweep over studies beforehand, because each study is an experiment of its own.
 3. `hydra_config` lets Hydra merge the files (`search_path`, `project_files`) and the overrides.
    `study_model` lets a study name its model. `hydra_errors` and `quoting` explain Hydra's errors.
 4. `values` lets the model complete the merged values, and then validates them against the model's
@@ -25,8 +26,7 @@ and briefly tests the model (`sim_core.user_models`). `values.read_values` stops
    file sets it.
 5. `points` combines the sweeps with the study's named points, which may have sweeps or designs of
    their own. `labels` names the resulting points, and `design_points` makes the rows of a design,
-   whose factors `factor_checks` has checked. `similar_points` composes each of these points, and
-   `studies` joins the points of several studies.
+   whose factors `factor_checks` has checked. `similar_points` composes each of these points.
    `tables`, `calibration` and `search` add the settings for a table of values for uncertain inputs,
    a calibration or a search.
 6. `derived_values` keeps the interpolations that depend on values which are drawn later, and

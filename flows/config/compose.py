@@ -35,7 +35,6 @@ from quorumlab.flows.config.hydra_config import (
     unresolved,
 )
 from quorumlab.flows.config.hydra_errors import explained
-from quorumlab.flows.config.labels import label_of
 from quorumlab.flows.config.models import expect_stepped_alike
 from quorumlab.flows.config.offered_intervention import say_if_only_offered
 from quorumlab.flows.config.overrides import as_name, for_hydra, override_value, refuse_hostile
@@ -47,8 +46,8 @@ from quorumlab.flows.config.points import (
     with_shared_points_once,
 )
 from quorumlab.flows.config.similar_points import SimilarPoints
-from quorumlab.flows.config.studies import Study, joined
-from quorumlab.flows.config.sweeps import expand, is_choice, key_of
+from quorumlab.flows.config.studies import expect_one_study
+from quorumlab.flows.config.sweeps import expand, key_of
 from quorumlab.flows.config.values import (
     checked_points,
     load_values,
@@ -113,23 +112,14 @@ def compose_experiment(
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
         first = [*sweeps[0], *given[0]]
-        by_study = _by_study(config_name, overrides, sweeps) or {"": (common, sweeps)}
         note_policies(itertools.chain(*sweeps, *given, *(points or {}).values()))
         if preview is not None:
             with explained(overrides):
                 preview({**unresolved(config_name, first).values, **workspace})
         added = checked_points({label: list(words) for label, words in (points or {}).items()})
-        studies = {
-            name: _load_study(config_name, overrides, expansion, added, given, parts)
-            for name, expansion in by_study.items()
-        }
-        if len(studies) == 1:
-            ((config, expanded, example),) = studies.values()
-        else:
-            choices = [word for word in common if is_choice(word)]
-            with explained(choices):
-                defaults = unresolved(config_name, choices).values
-            config, expanded, example = joined(studies, defaults)
+        config, expanded, example = _load_study(
+            config_name, overrides, (common, sweeps), added, given, parts
+        )
         all_points = expanded.points
         config = with_default_replicates(config.model_copy(update=workspace))
         config = _with_draws(config, [point.settings for point in all_points] or [{}])
@@ -149,18 +139,6 @@ def compose_experiment(
         return with_command(with_callers_mlflow(config, overrides), typed, flags), expanded.points
 
 
-def _by_study(
-    config_name: str, overrides: list[str], sweeps: list[list[str]]
-) -> dict[str, Expansion]:
-    """For a sweep over studies, return what `_expand_sweeps` gives for each. Otherwise, return `{}`."""
-    choices = dict.fromkeys(word for sweep in sweeps for word in sweep if key_of(word) == "study")
-    others = [word for word in overrides if key_of(word) != "study"]
-    return {
-        label_of(choice): _expand_sweeps(config_name, [*others, choice], multirun=True)
-        for choice in (choices if len(choices) > 1 else ())
-    }
-
-
 def _load_study(
     config_name: str,
     overrides: Sequence[str],
@@ -168,8 +146,11 @@ def _load_study(
     added: Mapping[str, list[str]],
     given: Rows,
     parts: Parts,
-) -> Study:
-    """Compose one study and its points. See `compose_experiment` for the arguments."""
+) -> tuple[ExperimentConfig, StudyPoints, Sequence[str]]:
+    """Return the configuration, the points, and the overrides of the first point.
+
+    See `compose_experiment` for the arguments.
+    """
     common, sweeps = expansion
     common = [*common, *(word for word in given[0] if all(word in row for row in given))]
     parts_of_sweeps = [part_names for _ in sweeps for part_names in parts or [()] * len(given)]
@@ -192,7 +173,7 @@ def _load_study(
         from quorumlab.flows.config.tables import with_reading_of_scenarios
 
         config = with_reading_of_scenarios(config, first)
-    return Study(config, expanded, scenarios[0].overrides if scenarios else common)
+    return config, expanded, scenarios[0].overrides if scenarios else common
 
 
 def compose_study(
@@ -308,10 +289,6 @@ def job_values(
     """
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
-        if _by_study(config_name, overrides, sweeps):
-            raise ConfigurationError(
-                "--cfg job shows one study at a time. To see the points of several, use --dry-run"
-            )
         has_no_program = "model=external" in common and "program" not in map(key_of, overrides)
         values, study = (
             read_values(config_name, common)
@@ -355,6 +332,7 @@ def _expand_sweeps(config_name: str, overrides: list[str], *, multirun: bool) ->
         sweeps = expand([*map(for_hydra, params), *overrides])
     else:
         sweeps = typed if multirun or len(typed) > 1 else [overrides]
+    expect_one_study(sweeps)
     return [word for word in sweeps[0] if all(word in sweep for sweep in sweeps)], sweeps
 
 

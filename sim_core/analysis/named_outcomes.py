@@ -95,6 +95,44 @@ def with_named_outcomes(
     return runs
 
 
+def shared_outcomes(
+    of_experiments: Sequence[Mapping[str, Definition]],
+) -> tuple[dict[str, Definition], list[str]]:
+    """Return the outcomes with which to compare experiments, and the names of those left out.
+
+    Of two definitions, the first wins. An outcome is left out if another experiment's formula means
+    something else by its name, such as a parameter. So are the outcomes that are computed from it.
+
+    >>> fine = {"load": Definition("km / 100"), "twice": Definition("2 * load")}
+    >>> shared, left_out = shared_outcomes([fine, {"each": Definition("km / load")}])
+    >>> list(shared), left_out
+    (['each'], ['load', 'twice'])
+    """
+    foreign = {
+        name
+        for own in of_experiments
+        for definition in own.values()
+        for name in _names_in(definition)
+        if name not in own
+    }
+    shared: dict[str, Definition] = {}
+    left_out: list[str] = []
+    for own in of_experiments:
+        for name, definition in own.items():
+            if name in shared or name in left_out:
+                continue
+            hides = name in foreign and definition.formula != name
+            if hides or any(used in own and used in left_out for used in _names_in(definition)):
+                left_out.append(name)
+            else:
+                shared[name] = definition
+    return shared, left_out
+
+
+def _names_in(definition: Definition) -> list[str]:
+    return [_series_in(operand) for operand in parse_formula(definition.formula).operands]
+
+
 def outcomes_of_settings(runs: Sequence[RunRecord]) -> set[str]:
     """Return the named outcomes that no result of the model enters, such as `arrivals / speed`."""
     known = set(metric_names(runs))

@@ -24,7 +24,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.in_detail import in_detail
 from quorumlab.sim_core.findings.of_points import compared
 from quorumlab.sim_core.metrics.expressions import parse_expression
-from quorumlab.sim_core.metrics.meanings import Definition, directed, merged
+from quorumlab.sim_core.metrics.meanings import directed, merged
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
@@ -85,6 +85,7 @@ def compare_experiments(
             there is nothing to compare.
     """
     # Imported here, because `parse_smallest` works without `quorumlab[all]`.
+    from quorumlab.sim_core.analysis.named_outcomes import shared_outcomes
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.counts import model_versions
@@ -105,9 +106,7 @@ def compare_experiments(
     units = shared_units(ledger, names) if len(names) > 1 else None
     metrics, table_notes = with_tables(ledger, names, metrics, group)
     requested_metrics = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
-    outcomes: dict[str, Definition] = {}
-    for config in configs.values():  # on a conflict, the first experiment's definition wins
-        outcomes |= {k: v for k, v in config.named_outcomes.items() if k not in outcomes}
+    outcomes, left_out = shared_outcomes([config.named_outcomes for config in configs.values()])
     results_by_name = {
         name: collect_results(
             ledger, name, metrics=requested_metrics, units=units, outcomes=outcomes
@@ -142,6 +141,11 @@ def compare_experiments(
     notes = expect_one_version(origins, runs, across_versions=across_versions, changes=changes)
     if any(config.comparison.cost != settings.cost for config in configs.values()):
         notes.append("the experiments differ in comparison.cost, so their costs are different sums")
+    if left_out:
+        notes.append(
+            f"outcomes left out: {listed(left_out)}. Another experiment's formulas mean something "
+            f"else by {left_out[0]}. To compare that outcome, rename it and repeat its study"
+        )
     for outcome, definition in outcomes.items():
         if any(c.named_outcomes.get(outcome, definition) != definition for c in configs.values()):
             notes.append(

@@ -83,7 +83,7 @@ def taxes(*values):
         ("uncertainty.table=sizes.csv", [{}]),
         ("intervention.tax=0,0.1", taxes(0, 0.1)),
         ("intervention.step=7", [{"step": 7, "tax": 0}]),
-        ("+study=taxed,plain experiment.title=t", [*taxes(0.5), {}]),
+        ("+study=taxed", taxes(0.5)),
         ("+study=both", [*taxes(0.5), {}]),
         ("design=table design.path=taxes.csv", taxes(0.5, 0.25)),
         ("uncertainty.table=taxes.csv", [OFFER]),

@@ -294,13 +294,6 @@ def test_drawn_steps_run_for_their_length_once_the_longest_fits(way, growth, age
     expect_sizes_by_hand(agentpy[0])
 
 
-def test_studies_of_agentpy_may_differ_in_their_own_steps(growth):
-    write({f"conf/study/for_{n}.yaml": f"parameters: {{steps: {n}}}" for n in (2, 5)})
-    done = growth("run", "-m", "+study=for_2,for_5")
-    assert done.code == 0, done.err
-    assert steps_and_sizes() == ([2, 5], [2, 5])
-
-
 def test_steps_that_follow_drawn_values_must_fit_too(growth):
     derived = "parameters.steps=${calc:${parameters.days} * ${parameters.per_day}}"
     factors = "{parameters.days: [1,3], parameters.per_day: [2,4]}"

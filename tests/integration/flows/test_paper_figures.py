@@ -456,14 +456,6 @@ def test_function_is_that_of_the_experiments_own_project(tmp_path):
     assert list(figure.axes[0].lines[0].get_ydata()) == [10, 20]
 
 
-def test_function_of_one_study_does_not_get_the_points_of_another(tmp_path):
-    other = "model: m.py:f\nparameters: {b: 1000}\npoints: {grid: ['parameters.a=1,2']}"
-    with chdir(tmp_path):
-        write(SMALL | {"conf/study/t.yaml": other})
-        done = call("run", "-m", "+study=s,t", *QUICK, "--dry-run", columns=400)
-        assert "run +study=s alone afterwards" in done.out + done.err
-
-
 def test_table_has_the_numbers_that_a_function_has_changed():
     figure = quorumlab.load("s").figure(x="rate", y="wait", where={"doctors": 2}, errorbar="none")
     (axes,) = figure.axes

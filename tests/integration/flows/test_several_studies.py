@@ -1,43 +1,55 @@
-"""`-m +study=a,b` joins studies into one experiment, and mistakes in a study's file get advice."""
+"""`-m +study=a,b` runs each study as if alone, and mistakes in a study's file get advice."""
 
+import csv
+import json
+import shlex
 import sys
 from pathlib import Path
 
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_experiment, job_values
+from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import plan_runs
-from tests.support.commands.projects import command, shared_project, write
+from tests.support.commands.inline import call
+from tests.support.commands.projects import SETTINGS, shared_project, write
 
+TRIP = """
+    class Trip:
+        def __init__(self, dt=1.0, speed=10, load=2):
+            self.dt, self.speed, self.km = dt, speed, 0.0
+
+        def step(self):
+            self.km += self.speed * self.dt
+
+        def metrics(self):
+            return {"km": self.km}
+"""
+CART = "model: cart.py:simulate\n"
 STUDIES = {
-    "light": "parameters: {mass: 2}",
-    "heavy": "parameters: {mass: 4}\noutcomes: {energy: mass * speed ** 2 / 2}",
-    "named": """
-        experiment: {replicates: 3, name: named}
-        comparison: {baseline: b}
-        output: {time: {unit: day}}
-        points: {a: [parameters.mass=2], b: [parameters.mass=6]}
+    "coarse": """
+        model: trip.py:Trip
+        simulation: {steps: 4}
+        points: {grid: ["parameters.speed=10,20"]}
+        output: {time: {unit: hour, per_step: 1}}
+        outcomes: {km_per_tonne: km / load}
+        figures: {way: {x: step, y: km, color: speed}, total: {x: speed, y: km}}
     """,
-    "swept": """
-        hydra: {sweeper: {params: {parameters.mass: "1,3"}}}
-        figures: {speeds: {x: mass, y: speed}}
+    "fine": """
+        model: trip.py:Trip
+        simulation: {steps: 8}
+        parameters: {dt: 0.25}
+        points: {grid: ["parameters.speed=10,20"]}
+        output: {time: {unit: hour, per_step: 0.25}}
+        outcomes: {load: km / 100}
+        figures: {total: {x: speed, y: km}}
     """,
-    "parts": """
-        points: {grid: ["parameters.force=6,24"], control: [parameters.force=0]}
-        figures: {speeds: {x: force, y: speed, where: {part: grid}}}
-    """,
-    "designed": """
-        defaults: [{override /design: grid}]
-        design: {factors: {parameters.mass: [8, 12]}}
-    """,
-    "seeded": "experiment: {seed: 7}",
-    "short": "simulation: {steps: 2}\nparameters: {mass: 2}",
-    "long": "simulation: {steps: 9}\nparameters: {mass: 4}",
-    "other_energy": "outcomes: {energy: speed}",
-    "drawn": "uncertainty: {factors: {parameters.force: [1, 2]}}",
+    "light": CART + "parameters: {mass: 2}\nexperiment: {name: light}",
+    "heavy": CART + "parameters: {mass: 4}\nexperiment: {name: heavy}",
+    "failing": CART + "points: {a: [parameters.mass=1], b: [parameters.mass=0]}",
+    "misspelt": CART + "parameters: {mas: 2}",
+    "undrawable": CART + "figures: {f: {x: mass, y: speed, color: weight}}",
 }
 
 
@@ -45,113 +57,94 @@ STUDIES = {
 def project(tmp_path_factory):
     files = {f"conf/study/{name}.yaml": text for name, text in STUDIES.items()}
     files["cart.py"] = "def simulate(mass=1, force=12):\n    return {'speed': force / mass}\n"
-    files["rolling.py"] = """
-        class Cart:
-            def __init__(self, mass=1):
-                self.mass, self.distance = mass, 0
-            def step(self):
-                self.distance += 12 / self.mass
-                return {"distance": self.distance}
-    """
+    files["trip.py"] = TRIP
     with shared_project(tmp_path_factory, files):
         yield
 
 
-def model():
-    return choose_model("cart.py:simulate", Path(sys.executable))
+def composed(studies):
+    model = choose_model("cart.py:simulate", Path(sys.executable))
+    return compose_experiment([*model, f"+study={studies}"], multirun=True)
 
 
-def composed(studies, *overrides):
-    return compose_experiment([*model(), f"+study={studies}", *overrides], multirun=True)
-
-
-def keys_of(studies):
-    return [
-        run.spec.run_key for run in plan_runs(*composed(studies, "experiment.replicates=1")).runs
-    ]
-
-
-@pytest.mark.parametrize("studies", ["heavy,light", "light,heavy"])
-def test_each_study_is_a_point_and_outcomes_are_joined(studies):
-    done = command(
-        "cart.py:simulate",
-        "-m",
-        f"+study={studies}",
-        "experiment.name=two",
-        "experiment.keep_old=true",
+def run(studies, workspace, *words):
+    given = {word.partition("=")[0] for word in words}
+    usual = [word for word in SETTINGS if word.partition("=")[0] not in given]
+    return call(
+        "run", "-m", f"+study={studies}", f"workspace={workspace}", *usual, *words, columns=400
     )
+
+
+def column(file, name):
+    return [float(row[name]) for row in csv.DictReader(file.read_text().splitlines())]
+
+
+def stored(folder):
+    runs = json.loads((folder / "summary.json").read_text())["runs"]
+    tables = {file.name: file.read_text() for file in folder.glob("plots/*.csv")}
+    return [(each["run_id"], each["metrics"]["km_per_tonne"]) for each in runs], tables
+
+
+def test_each_study_gives_what_it_gives_alone_and_the_last_line_compares_them(tmp_path):
+    done = run("fine,coarse", tmp_path / "both", "output.plots=true")
     assert done.code == 0, done.err
-    means = quorumlab.load("two").means
-    assert means["speed"].to_dict() == {"light": 6, "heavy": 3}
-    assert means["energy"].to_dict() == {"light": 36, "heavy": 18}
+    coarse, fine = sorted(tmp_path.glob("both/experiments/*"))
+    assert column(coarse / "plots/total.csv", "value") == [40, 80]
+    assert column(fine / "plots/total.csv", "value") == [20, 40]
+    assert max(column(coarse / "plots/way.csv", "time")) == 4
+    assert run("coarse", tmp_path / "alone", "output.plots=true").code == 0
+    assert stored(tmp_path / "alone/experiments" / coarse.name) == stored(coarse)
+
+    _, *words = shlex.split(done.out.splitlines()[-1].partition(": ")[2])
+    assert words[:3] == ["compare", fine.name, coarse.name]
+    compared = call(*words, "--csv", str(tmp_path / "rows.csv"), columns=400)
+    assert "outcomes left out: load" in compared.out
+    assert column(tmp_path / "rows.csv", "mean") == [20, 20, 40]  # km / 2, after fine's first point
 
 
-def test_runs_are_those_of_each_study_alone():
-    names = ["named", "swept", "parts", "designed", "heavy"]
-    assert keys_of(",".join(names)) == [key for name in names for key in keys_of(name)]
-
-
-def test_settings_of_the_experiment_are_merged():
-    config, points = composed("heavy,named", "parameters.force=1,2")
-    assert [point.label for point in points] == [
-        "heavy_force-1",
-        "heavy_force-2",
-        *(f"named_{name}_force-{force}" for force in (1, 2) for name in "ab"),
-    ]
-    section = config.experiment
-    assert (section.replicates, section.name, section.title) == (30, None, "heavy-named")
-    assert (config.comparison.baseline, config.output.time.unit) == ("named_b_force-1", "day")
+def test_other_sweeps_apply_to_each_study_and_a_failure_stops_no_other(tmp_path):
+    done = run("light,failing,heavy", tmp_path, "parameters.force=12,24")
+    assert (done.code, "did not finish: failing" in done.err) == (1, True), done
+    assert "quorumlab compare light heavy" in done.out.splitlines()[-1]
+    for name, speeds in {"light": [6, 12], "heavy": [3, 6]}.items():
+        assert quorumlab.load(name, workspace=tmp_path).means["speed"].tolist() == speeds
 
 
 @pytest.mark.parametrize(
-    ("baseline", "label"), [("heavy", "heavy"), ("named_b", "named_b"), ("b", "named_b")]
+    ("line", "reason"),
+    [
+        ("light,misspelt", "conf/study/misspelt.yaml"),
+        ("light,undrawable", "weight"),
+        ("light,absent", "absent"),
+        ("light,light", "Write each value once"),
+        ("light,heavy experiment.name=one", "Leave experiment.name out of the command"),
+        ("light,heavy --watch", "--watch follows one study"),
+        ("light,heavy --cfg job", "one study at a time"),
+    ],
 )
-def test_baseline_of_the_command_may_be_in_any_study(baseline, label):
-    config, _ = composed("light,heavy,named", f"comparison.baseline={baseline}")
-    assert config.comparison.baseline == label
+def test_mistake_is_refused_before_the_first_study_runs(line, reason, tmp_path):
+    studies, *words = line.split()
+    done = run(studies, tmp_path / "w", *words)
+    assert (done.code, reason in done.err) == (2, True), done
+    assert not list(tmp_path.glob("w/experiments/*"))
 
 
-def test_point_of_two_studies_is_simulated_once():
-    _, points = composed("light,named")
-    assert [point.parts for point in points] == [("light", "named"), ("named",)]
+def test_name_that_a_later_study_cannot_have_is_refused_first(tmp_path):
+    assert run("heavy", tmp_path, "experiment.seed=5").code == 0
+    assert run("light,heavy", tmp_path).code == 2
+    assert [folder.name for folder in tmp_path.glob("experiments/*")] == ["heavy"]
 
 
-def test_figure_shows_the_points_of_its_own_study():
-    done = command("cart.py:simulate", "-m", "+study=swept,parts", "experiment.name=drawn")
-    assert done.code == 0, done.err
-    figures = composed("swept,parts")[0].figures
-    assert {name: figure.where for name, figure in figures.items()} == {
-        "swept_speeds": {"part": ["swept"]},
-        "parts_speeds": {"part": ["parts_grid"]},
-    }
+def test_dry_run_estimates_each_study(tmp_path):
+    done = run("light,heavy", tmp_path, "--dry-run")
+    lines = [line.split() for line in done.out.splitlines() if line.startswith("experiment ")]
+    assert lines == [["experiment", "light"], ["experiment", "heavy"]]
+    assert not list(tmp_path.glob("experiments/*"))
 
 
-@pytest.mark.parametrize(
-    ("other", "key"),
-    [("seeded", "experiment.seed"), ("other_energy", "outcomes.energy"), ("drawn", "uncertainty")],
-)
-def test_contradiction_is_refused_with_its_key(other, key):
-    with pytest.raises(ConfigurationError, match=f"studies heavy and {other} differ in {key},"):
-        composed(f"heavy,{other}")
-
-
-def test_command_can_settle_a_contradiction():
-    assert composed("heavy,seeded", "experiment.seed=3")[0].experiment.seed == 3
-
-
-def test_studies_of_two_lengths_are_refused_until_the_command_sets_one():
-    words = ("rolling.py:Cart", "-m", "+study=short,long", "experiment.name=lengths")
-    refused = command(*words)
-    assert "studies short and long differ in simulation.steps" in refused.err
-    assert "setting it in the command" in refused.err
-    done = command(*words, "simulation.steps=3")
-    assert done.code == 0, done.err
-    assert quorumlab.load("lengths").means["distance"].to_dict() == {"short": 18, "long": 9}
-
-
-def test_settings_are_shown_for_one_study_only():
-    with pytest.raises(ConfigurationError, match="one study at a time"):
-        job_values([*model(), "+study=light,heavy"], multirun=True)
+def test_python_takes_one_study():
+    with pytest.raises(ConfigurationError, match=r"Choose one, as in \+study=light,"):
+        quorumlab.run("+study=light,heavy")
 
 
 @pytest.mark.parametrize(

@@ -56,16 +56,6 @@ def test_released_label_stays_a_baseline_beside_a_sweep_and_a_further_part():
     assert points[-1].label == "extra_share-0.2_nodes-30"
 
 
-def test_joined_studies_keep_their_different_titles_in_their_own_figures():
-    config, _ = compose_experiment(["+study=quorum,committee"], multirun=True)
-    assert config.named_titles["quorum_colluders"] == "30 % collude"
-    assert config.named_titles["committee_colluders"] == "20 % collude"
-    assert config.named_figures["trade_off"].where["part"] == ["quorum_honest", "quorum_colluders"]
-    config, _ = compose_experiment(["+study=gossip_cost,non_iid"], multirun=True)
-    titles = [figure.titles["dissemination=ledger"] for figure in config.named_figures.values()]
-    assert titles == ["shared ledger", "Shared signatures"]
-
-
 def test_part_keeps_its_name_as_a_baseline_if_another_label_has_that_name():
     points = {"kinds": ["dissemination=push,pull"], "push": ["adversary=flipper"]}
     settings = "experiment.labels='{dissemination}'", "comparison.baseline=push"
@@ -74,14 +64,3 @@ def test_part_keeps_its_name_as_a_baseline_if_another_label_has_that_name():
     )
     (baseline,) = (point for point in made if point.label == config.comparison.baseline)
     assert baseline.parts == ("push",)
-
-
-def test_figure_by_parts_that_joined_studies_share_is_drawn_for_each():
-    figure = "+figures.same={x: part, y: f1, relative_to: {part: honest}, titles: {honest: Fair}}"
-    config, _ = compose_experiment(["+study=quorum,committee", figure], multirun=True)
-    same = config.named_figures["committee_same"]
-    assert same.where == {"part": ["committee_honest", "committee_colluders"]}
-    assert (same.relative_to, same.titles) == (
-        {"part": "committee_honest"},
-        {"committee_honest": "Fair"},
-    )
