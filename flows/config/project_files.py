@@ -19,10 +19,11 @@ from hydra.plugins.search_path_plugin import SearchPathPlugin
 from omegaconf import OmegaConf
 from omegaconf.errors import GrammarParseError, OmegaConfBaseException
 from pydantic import ValidationError
-from yaml import YAMLError  # type: ignore[import-untyped]
+from yaml import YAMLError, safe_load  # type: ignore[import-untyped]
 
 from quorumlab.flows.config.search_path import (
     CONF,
+    files_of,
     groups,
     in_project,
     is_config_path,
@@ -139,11 +140,13 @@ class ProjectSource(FileConfigSource):
             result.header["package"] = "_global_"
         content: Any = OmegaConf.to_container(result.config)
         if is_model_of_study:
-            option = OmegaConf.create(option_of(content, in_project(file)))
+            option = OmegaConf.create(option_of(content, in_project(file), _programs()))
             return ConfigResult(self.provider, source, option, {"package": "_global_"})
         is_global_study = name.startswith("study/") and result.header["package"] == "_global_"
         if is_global_study and names_a_model(content):
-            result.config = OmegaConf.create(choosing_its_model(content, name, in_project(file)))
+            result.config = OmegaConf.create(
+                choosing_its_model(content, name, in_project(file), _programs())
+            )
             content.setdefault("program", content["model"])  # so that its errors name this file
         if (
             name.startswith("model/")
@@ -168,6 +171,25 @@ class ProjectSource(FileConfigSource):
             )
         _read.get()[file] = ProjectFile(in_project(file), name, dict(leaves(content, prefix)))
         return result
+
+
+def _programs() -> dict[str, str]:
+    """Return the program that each of the user's files in `conf/model` sets, by the model's name.
+
+    Raises:
+        ConfigurationError: a file cannot be read.
+    """
+    programs = {}
+    for name, file in files_of("model").items():
+        if file.is_relative_to(CONF):
+            continue
+        try:
+            content = safe_load(open_yaml(file))
+        except (OSError, ValueError, YAMLError) as error:
+            raise unreadable(file, error) from error
+        if isinstance(content, dict) and isinstance(content.get("program"), str):
+            programs[name] = content["program"]
+    return programs
 
 
 def unreadable(file: Path, error: Exception) -> ConfigurationError:

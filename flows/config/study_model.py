@@ -1,4 +1,4 @@
-"""Let a study name its model: `model: VALUE` in the file means the same as `--model VALUE`.
+"""Let a study name its model: `model: VALUE` in the file takes what `--model VALUE` takes.
 
 In Hydra, a model is an option of the config group `model`, and a file can choose one only in its
 `defaults`. `project_files.py` therefore rewrites such a study while Hydra reads it. If the value is
@@ -11,6 +11,9 @@ This has two consequences. `--model` or `model=` in the command replaces the who
 command wins. And the option replaces the project's default model, so none of that model's settings
 reach the study's model.
 
+If a file in `conf/model` has that same program, the study chooses that file instead. Otherwise, a study
+that was written before `quorumlab init` would silently miss the settings that all other studies get.
+
 The key `program` cannot serve instead. In a study, it replaces only the program of the model that
 is chosen already, and existing studies rely on keeping that model's other settings.
 """
@@ -18,11 +21,14 @@ is chosen already, and existing studies rely on keeping that model's other setti
 from __future__ import annotations
 
 from collections.abc import Mapping
+from os.path import expanduser, realpath
 from typing import Any
 
 from quorumlab.flows.config.overrides import choices_of, program_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import loaded, model_names
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.user_models.model_process.programs import parts_of
 
 OPTION_PREFIX = "model/of/"
 """Followed by `study/NAME`, this is the name of the option that has the study's program."""
@@ -39,13 +45,16 @@ def names_a_model(study: Any) -> bool:
     return model not in model_names() and model not in loaded
 
 
-def choosing_its_model(study: Mapping[str, Any], name: str, place: str) -> dict[str, Any]:
+def choosing_its_model(
+    study: Mapping[str, Any], name: str, place: str, programs: Mapping[str, str]
+) -> dict[str, Any]:
     """Return a study that chooses its model in `defaults`.
 
     Args:
         study: The content of the file.
         name: Hydra's name of the file, such as `study/tolls`.
         place: The path of the file, for errors.
+        programs: The program of each file in `conf/model`, by the model's name.
 
     Raises:
         ConfigurationError: the study also names a model in another way.
@@ -59,7 +68,9 @@ def choosing_its_model(study: Mapping[str, Any], name: str, place: str) -> dict[
     if model in choices_of("model"):
         option = model
     else:
-        option = f"{OPTION_PREFIX}{name}".removeprefix("model/")
+        files = _models_with(model, programs)
+        # `option_of` refuses several files. It is not called if the command chooses the model.
+        option = files[0] if len(files) == 1 else f"{OPTION_PREFIX}{name}".removeprefix("model/")
         choices += study.keys() & {"program"}
     for key in ("override /model", "program"):
         if key in choices:
@@ -69,11 +80,29 @@ def choosing_its_model(study: Mapping[str, Any], name: str, place: str) -> dict[
     return rewritten | {"defaults": [*defaults, {"override /model": option}]}
 
 
-def option_of(study: Mapping[str, Any], place: str) -> dict[str, Any]:
+def option_of(study: Mapping[str, Any], place: str, programs: Mapping[str, str]) -> dict[str, Any]:
     """Return the content of the option that has a study's program.
 
     Raises:
-        ConfigurationError: the program does not exist.
+        ConfigurationError: the program does not exist, or several files in `conf/model` have it.
     """
+    if files := _models_with(study["model"], programs):
+        choices = " or ".join(f"`model: {name}`" for name in files)
+        raise ConfigurationError(
+            f"{place}: several files in conf/model have the program {study['model']}. "
+            f"Choose one: write {choices}"
+        )
     settings = program_settings(study["model"], None, f"{place}: model:")
     return {"defaults": ["/model/external", "_self_"], **settings}
+
+
+def _models_with(program: str, programs: Mapping[str, str]) -> list[str]:
+    return [name for name, other in programs.items() if _identity(other) == _identity(program)]
+
+
+def _identity(program: str) -> tuple[str, str]:
+    """Return what all spellings of a program share, such as `shop.py:f`, `./shop.py:f` and `shop:f`."""
+    file, name = parts_of(program) or (program, "")
+    if name and not file.endswith(".py"):
+        file = f"{file.replace('.', '/')}.py"
+    return realpath(project_folder() / expanduser(file)), name  # noqa: PTH111 - may be a command

@@ -1,4 +1,4 @@
-"""`model:` in a study means the same as `--model`, and the command wins over the file."""
+"""`model:` in a study takes what `--model` takes, and the command wins over the file."""
 
 import runpy
 import sys
@@ -89,6 +89,24 @@ def test_registered_model_and_program_keep_the_settings_of_the_model_file():
     write({"conf/study/variant.yaml": "program: model.py:ferry"})
     assert composed("+study=fleet")[0].parameters["boats"] == 9
     assert composed("+study=variant")[0].parameters["boats"] == 2
+
+
+@pytest.mark.parametrize("spelling", ["model.py:ferry", "./model.py:ferry", "model:ferry"])
+@pytest.mark.parametrize("is_default", [False, True])
+def test_study_gets_the_file_that_has_its_program(spelling, is_default, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(FILES | (DEFAULT_MODEL if is_default else {}))
+    write({"conf/model/ferry.yaml": "program: model.py:ferry\nparameters: {boats: 2, cars: 6}"})
+    write({"conf/study/trip.yaml": f"model: {spelling}\nparameters: {{cars: 7}}"})
+    assert composed("+study=trip")[0].parameters == {"cars": 7, "boats": 2}
+
+
+def test_study_must_choose_between_two_files_with_its_program(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(FILES | {f"conf/model/{name}.yaml": "program: model.py:toll" for name in "ab"})
+    with pytest.raises(ConfigurationError, match="write `model: a` or `model: b`"):
+        composed("+study=tolls")
+    assert composed("+study=tolls", "model=b")[0].parameters["cars"] == 5
 
 
 @pytest.mark.usefixtures("_project")
