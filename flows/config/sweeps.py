@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import itertools
 import math
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Any
@@ -39,7 +40,8 @@ def expand(overrides: Sequence[str]) -> list[list[str]]:
     there are three combinations. If a key has several overrides, the last override wins.
 
     Raises:
-        ConfigurationError: an override cannot be understood, or there are too many combinations.
+        ConfigurationError: an override cannot be understood or repeats a value, or there are too
+            many combinations.
     """
     with explained(overrides):
         alternatives: dict[str, list[str]] = {}
@@ -50,6 +52,8 @@ def expand(overrides: Sequence[str]) -> list[list[str]]:
     _refuse_swept_seeds(alternatives)
     parts = list(alternatives.values())
     _check_size(alternatives)
+    for words in parts:
+        _refuse_repeated_values(words)
     choices = [word for words in parts if len(words) > 1 for word in words if is_choice(word)]
     sweeps = []
     for combination in itertools.product(*parts):
@@ -75,6 +79,20 @@ def _refuse_swept_seeds(alternatives: Mapping[str, Sequence[str]]) -> None:
                 f"exactly these seeds to your own model, use 'experiment.seeds=[{','.join(shown)}]'",
                 key=key,
             )
+
+
+def _refuse_repeated_values(words: Sequence[str]) -> None:
+    """Hydra would run such a value again. Here, it would be the same point with the same seeds."""
+    counts = Counter(word.partition("=")[2] for word in words)
+    ((value, n),) = counts.most_common(1)
+    if n > 1:
+        key = words[0].partition("=")[0]
+        once = shortened(f"{key}={','.join(counts)}")
+        raise ConfigurationError(
+            f"the sweep has {shortened(value)} {n} times. Write each value once, as in {once}. "
+            f"To repeat the runs with other seeds, set experiment.replicates={n}",
+            key=key_of(key),
+        )
 
 
 def _check_size(alternatives: Mapping[str, Sequence[str]]) -> None:

@@ -231,7 +231,15 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
         for n in cells.names
         if n != label and (matches(n, known) or not _is_auxiliary_column(cells, n))
     ]
-    keys = keys_of(names, known, f"design.path={design.path}")
+    try:
+        keys = keys_of(names, known, f"design.path={design.path}")
+    except ConfigurationError as error:
+        if error.code not in ("unknown-key", "misspelt-key"):
+            raise
+        advice = _how_to_keep(cells, error.subjects[0], known, label)
+        raise ConfigurationError(
+            error, code=error.code, subjects=error.subjects, advice=advice
+        ) from error
     cells = without_totals(cells, names)
     columns = [values_of(cells, n, key, known.get(key), design.path) for n, key in keys.items()]
     labels = [] if label is None else [" ".join(text.split()) for text in cells.frame[label]]
@@ -244,6 +252,21 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
             )
     reading = reading_of(cells, keys, known, "scenario", label)
     return Scenarios(list(keys.values()), list(zip(*columns, strict=True)), labels, reading)
+
+
+def _how_to_keep(cells: Cells, name: str, known: Mapping[str, Any], label: str | None) -> str:
+    """Return advice for a column such as `scenario_id`, which is not meant to set a key."""
+    column = cells.frame[name]
+    if label is None and column.all() and column.is_unique:
+        purpose = "names the rows"
+        headings = ["scenario", *LABELS]
+    else:
+        purpose = "only describes the rows"
+        headings = ["note", "comment", "remark", "description"]
+    taken = {each.lower() for each in cells.names}
+    free = [each for each in headings if each not in taken and not matches(each, known)]
+    remedy = f"rename it to `{free[0]}`" if free else "remove it"
+    return f"If the column {purpose}, {remedy}"
 
 
 def with_reading_of_scenarios(

@@ -84,15 +84,35 @@ def test_primary_file_must_choose_a_model(text, words):
     assert words in refusal("", "own")
 
 
-def test_study_of_sensitivity_is_not_combined_with_another():
-    design = "defaults: [{override /design: morris}, {override /adversary: flipper}]\ndesign: {factors: {adversary.share: {low: 0, high: 0.5}}}"
-    write(
-        {
-            "conf/study/a.yaml": STUDY + design,
-            "conf/study/b.yaml": STUDY + "simulation: {nodes: 10}",
-        }
-    )
-    assert "Run the study a alone" in refusal("-m +study=a,b")
+@pytest.mark.parametrize(
+    ("line", "once", "n"),
+    [
+        ("-m simulation.nodes=10,10,10", "simulation.nodes=10", 3),
+        ("-m adversary=flipper adversary.share=0.1,0.2,0.10", "adversary.share=0.1,0.2", 2),
+        ("-m 'adversary=choice(none,flipper,none)'", "adversary=none,flipper", 2),
+        ("""'+points.a=["simulation.nodes=10,20,20"]'""", "simulation.nodes=10,20", 2),
+    ],
+)
+def test_repeated_value_of_a_sweep_leads_to_replicates(line, once, n):
+    said = refusal(line)
+    assert f"as in {once}. " in said
+    assert f"experiment.replicates={n}" in said
+
+
+@pytest.mark.parametrize(
+    ("table", "heading", "labels"),
+    [
+        ("scenario_id,nodes 7,10 9,20", "scenario", ["7", "9"]),
+        ("nodes,case 10,few 20,many", "scenario", ["few", "many"]),
+        ("label,scenario_id,nodes few,7,10 many,9,20", "note", ["few", "many"]),
+    ],
+)
+def test_column_that_sets_nothing_gets_a_heading_that_works(table, heading, labels):
+    write({"t.csv": table.replace(" ", "\n")})
+    assert f"rename it to `{heading}`" in refusal(SCENARIOS)
+    renamed = table.replace("scenario_id", heading).replace("case", heading)
+    write({"t.csv": renamed.replace(" ", "\n")})
+    assert [point.label for point in compose_experiment(SCENARIOS.split())[1]] == labels
 
 
 def test_variable_that_hydra_cannot_copy_is_not_revealed(monkeypatch):
