@@ -106,6 +106,9 @@ def points_of(
         shape, [*found, *numbers] or [n for n in swept if n not in clocks][:1]
     )
     likely = [] if clocks and shape.is_key(clocks[:1]) else likely
+    if likely and not runs:
+        others = [name for name in labels if name in names and name in cells.numeric]
+        likely += shape.telling_apart(others, likely)
     singles = [[name] for name in likely if name in texts and len(likely) > 1]
     guesses = [*singles[:MAX_GUESSES], *filter(None, [likely])]
     if parts:
@@ -114,12 +117,11 @@ def points_of(
             *([found] if is_inside else []),
             *([parts] if parts[1:] else []),
         ]
+    is_of_means = bool(likely) and not (runs or parts) and shape.is_key(likely)
+    conditions = likely if is_of_means else []
     lines = [
         f"--point is missing. Pass the columns that identify a variant, from: {listed(cells.names)}.",
-        *(
-            f"for {listed(each)} ({_example(cells, each)}):\n    {request.with_options(each, seeds, request.runs)}"
-            for each in guesses
-        ),
+        *(_hint(cells, request, each, seeds, conditions) for each in guesses),
         *(
             f"if the rows are the steps of one run:\n    {request.with_options([], step=name)}"
             for name in clocks[:1]
@@ -127,6 +129,23 @@ def points_of(
         f"If each variant has its own column, pass these as --columns. If there is only one, pass --point {NONE}",
     ]
     raise UserError("\n  ".join(lines))
+
+
+def _hint(
+    cells: Cells,
+    request: Request,
+    points: Sequence[str],
+    seeds: Sequence[str],
+    conditions: Sequence[str],
+) -> str:
+    """Return a choice of points with its command.
+
+    The `conditions` that it leaves out pair the rows, which would otherwise count as replicates.
+    """
+    others = [name for name in conditions if name not in points]
+    pairing = f", paired by {listed(others)}" if others else ""
+    command = request.with_options(points, [*seeds, *others], request.runs)
+    return f"for {listed(points)} ({_example(cells, points)}){pairing}:\n    {command}"
 
 
 def settings_of_figure(

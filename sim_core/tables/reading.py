@@ -113,6 +113,9 @@ class _Table:
         )
         of_runs = Structure(rows, self.cells.decimal)
         found = [name for name in fixed if of_runs.is_planned(name, points)]
+        if not (found or runs or self.roles.runs):
+            apart = shape.telling_apart(names, points)
+            found = [name for name in apart if not self._is_counter(name)]
         if not found:
             return []
         what = f"runs of one point differ in {listed(found)}, which may be a setting"

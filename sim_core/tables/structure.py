@@ -128,6 +128,21 @@ class Structure:
         is_even = self.sizes([name]).min() >= max(MIN_REPEATS, self.sizes([name]).max() / 4)
         return self.is_laid_out(name) or (not is_event and is_blocked) or (has_gaps and is_even)
 
+    def telling_apart(self, names: Sequence[str], points: Sequence[str]) -> list[str]:
+        """Return the columns of numbers that make each row a setting of its own, as in a table of means.
+
+        Such a column has the same values at most points, or most points have only one row anyway.
+        Settings usually come before results, so the columns are tried in order, and the last is a result.
+        """
+        is_mostly_single = np.median(self.sizes(points)) < 2
+        found = list[str]()
+        for name in names[:-1]:
+            if self.varies(name, [*points, *found]) and (
+                is_mostly_single or self.recurs(name, points)
+            ):
+                found.append(name)
+        return found if self.is_key([*points, *found]) else []
+
     def is_laid_out(self, name: str) -> bool:
         """Return whether a column repeats its values as a loop would: in blocks, or in turn."""
         codes = self.codes([name])

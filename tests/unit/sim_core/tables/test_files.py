@@ -209,6 +209,28 @@ def test_ambiguous_file_gets_its_cause(rows, options, reason):
     assert re.search(reason, done.err)
 
 
+@pytest.mark.parametrize(
+    "rows",
+    [
+        "rule,city,load,x a,A,0.5,1.2 a,A,0.9,5.3 a,B,0.5,1.4 b,A,0.5,2.2 b,B,0.5,2.9 b,B,0.9,7.7",
+        "rule,city,load,x a,A,2,1.2 a,A,3,5.3 a,B,4,1.4 b,A,5,2.2 b,B,8,2.9",
+        "load,rule,city,x 2,a,A,1.2 3,a,A,5.3 2,a,B,1.4 2,b,A,2.2 2,b,B,2.9",
+    ],
+)
+def test_no_hint_for_a_table_of_means_takes_settings_for_replicates(rows):
+    said = call("compare", saved(rows.replace(" ", "\n"))).err
+    hints = re.findall(r"(?m)^ +quorumlab compare results.dat (.*)", said)
+    assert "--point rule,city,load" in hints
+    for hint in hints:
+        assert set(re.split("[ ,]", hint)) >= {"rule", "city", "load"}
+        assert "warning" not in compared("results.dat", hint)[1]
+
+
+def test_numbers_that_each_point_repeats_are_not_taken_for_a_result():
+    done = call("compare", saved("rule,load,x\na,0.5,1.2\na,0.9,5.3\nb,0.5,2.2\nb,0.9,8.2"))
+    assert (done.code, "--point rule,load" in done.err) == (2, True)
+
+
 def test_workbook_is_measured_unpacked(monkeypatch):
     book = FILES / "results.xlsx"
     monkeypatch.setattr("quorumlab.sim_core.tables.sizes.MAX_UNPACKED_BYTES", 1_000)
