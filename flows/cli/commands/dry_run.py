@@ -77,6 +77,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         lines = [
             *_plan_lines(config, plan, len(missing)),
             *([_note_on_one_run(config)] if is_once else []),
+            *_data_lines(config, trials),
             *_model_lines(config, plan, trials),
             *(Note("tables", text) for text in filter(None, [tables])),
             *_trial_lines(plan, trials),
@@ -131,6 +132,14 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
         yield Note("uncertain", f"{key}: {column_in_words(values)} of {config.uncertainty.table}")
     if n_missing < n_runs:
         yield Note("reused", f"{n_runs - n_missing} of these runs have a result already")
+
+
+def _data_lines(config: ExperimentConfig, trials: Mapping[int, TriedRun]) -> Iterator[Note]:
+    """For a calibration, check its data against what the model reports."""
+    if config.calibrate.is_set:
+        from quorumlab.flows.speed.estimates.calibration import notes_on_data
+
+        yield from notes_on_data(config, trials[0])
 
 
 def _model_lines(

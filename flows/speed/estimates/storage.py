@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import secrets
 import time
-from collections.abc import Mapping
-from contextlib import ExitStack
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.ledger.engine import open_engine
@@ -38,14 +38,21 @@ def measure_storage(trials: Mapping[int, TriedRun]) -> dict[int, Stored]:
     A point is left out if its trial has produced no segments (groups of steps) to store.
     """
     complete = {point: trial for point, trial in trials.items() if trial.segments}
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(TemporaryFolder()))
-        ledger = Ledger(open_engine(folder / "ledger.db"), CheckpointFolder(folder / "checkpoints"))
-        stack.callback(ledger.dispose)
+    with temporary_ledger() as ledger:
         return {
             point: _measure(ledger, trial, MEASURABLE_BYTES / len(complete))
             for point, trial in complete.items()
         }
+
+
+@contextmanager
+def temporary_ledger() -> Iterator[Ledger]:
+    """Provide an empty ledger, which is deleted afterwards."""
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(TemporaryFolder()))
+        ledger = Ledger(open_engine(folder / "ledger.db"), CheckpointFolder(folder / "checkpoints"))
+        stack.callback(ledger.dispose)
+        yield ledger
 
 
 def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
@@ -55,7 +62,7 @@ def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
     growth = 0
     while growth < enough_bytes:
         n_more = max(1, n_copies)
-        _store_copies(ledger, trial, n_more)
+        store_copies(ledger, trial, n_more, {})
         n_copies = n_copies + n_more
         growth = _ledger_bytes(ledger) - before
     checkpoints = (_checkpoint_bytes(ledger) - checkpoints_before) / n_copies
@@ -66,8 +73,8 @@ def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
     return Stored(growth / n_copies / trial.share, checkpoints + trial.part_bytes + files)
 
 
-def _store_copies(ledger: Ledger, trial: TriedRun, n_copies: int) -> None:
-    """Register, claim and commit copies of a trial's run under new keys."""
+def store_copies(ledger: Ledger, trial: TriedRun, n_copies: int, config: dict[str, Any]) -> str:
+    """Store copies of a trial's run under new keys, and return the name of their experiment."""
     specs = [replace(trial.spec, run_key=secrets.token_hex(32)) for _ in range(n_copies)]
     name = secrets.token_hex(8)
     now = time.time()
@@ -75,8 +82,8 @@ def _store_copies(ledger: Ledger, trial: TriedRun, n_copies: int) -> None:
         name=name,
         key=name,
         state=State.RUNNING,
-        config={},
-        points=[],
+        config=config,
+        points=[{"label": "trial", "settings": {}, "values": {}}],
         environment={},
         created_at=now,
         updated_at=now,
@@ -87,6 +94,7 @@ def _store_copies(ledger: Ledger, trial: TriedRun, n_copies: int) -> None:
         copies = [(claim, replace(segment, run_key=claim.run_key)) for claim in claims]
         for error in filter(None, ledger.commit_all(copies)):
             raise error
+    return name
 
 
 def _ledger_bytes(ledger: Ledger) -> int:

@@ -53,7 +53,7 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
     records = so_far.records_of(range(1))
     if _has_invalid(records):
         return
-    is_checked = _check(config, ledger, fit, records)
+    is_checked = check_data(config, ledger, fit, records)
     has_rises = any(each.is_rise for each in data)  # one run cannot show what its series is
     while not fit.is_done:
         asked = fit.ask()
@@ -65,7 +65,7 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
             if _has_invalid(records):
                 return
             if has_rises or not is_checked:
-                is_checked = _check(config, ledger, fit, records) or is_checked
+                is_checked = check_data(config, ledger, fit, records) or is_checked
             if fit.noise is None and lacks_randomness(simulated_values(ledger, records, data)):
                 raise ConfigurationError(NO_RANDOMNESS)
         what = "fresh runs to check the fit" if number == fit.n_rounds else "runs"
@@ -74,7 +74,7 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
         records = so_far.records_of(asked.replicates)
         if _has_invalid(records):
             return
-        is_checked = is_checked or _check(config, ledger, fit, records)
+        is_checked = is_checked or check_data(config, ledger, fit, records)
         values = simulated_values(ledger, records, data)
         if number == 1 and not have_values(values).any():
             raise RunFailed(
@@ -112,7 +112,7 @@ def _has_invalid(records: Sequence[RunRecord]) -> bool:
     return any(record.state == State.QUARANTINED for record in records)
 
 
-def _check(
+def check_data(
     config: ExperimentConfig, ledger: Ledger, fit: Fit, records: Sequence[RunRecord]
 ) -> bool:
     """Check the data against runs. Return False if none of them has all values."""

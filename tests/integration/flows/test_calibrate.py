@@ -105,6 +105,22 @@ def test_dry_run_accepts_a_model_without_chance_and_the_option_for_the_workspace
     assert (done.code, Path("it's, here/ledger.db").exists()) == (0, True), done
 
 
+@pytest.mark.parametrize(
+    "data", ["day,cases\n0,1\n1,3\n2,2\n", "day,y,z\n0,1,2\n1,3,1\n2,2,4\n", "metric,value\nz,2\n"]
+)
+def test_dry_run_refuses_the_columns_that_the_calibration_refuses(data):
+    write({"data.csv": data})
+    dry = calibrate("line", "unknown", NOISE, "--dry-run")
+    assert (dry.code, "calibrate.columns=" in dry.err) == (2, True), dry
+    assert dry.err.splitlines()[-1] in calibrate("line", "unknown", NOISE).err
+
+
+def test_dry_run_accepts_a_renamed_column():
+    write({"data.csv": "day,cases\n0,1\n1,3\n2,2\n"})
+    done = calibrate("line", "known", NOISE, "calibrate.columns={cases: y}", "--dry-run")
+    assert done.code == 0, done.err
+
+
 VISITS = """
 def visits(rate=5.0):
     return {"visits": [rate] * 42, "so_far": [rate * day for day in range(1, 43)]}
