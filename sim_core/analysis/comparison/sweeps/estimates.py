@@ -179,15 +179,17 @@ def means_of(column: Column, labels: Sequence[str], scale: float) -> Estimates:
     ]
     _, first, points = np.unique(labels, return_index=True, return_inverse=True)
     cells = np.arange(len(labels))
+    # Events have no tail that the runs could miss, so they get no correction, as in verdicts.
+    cube_weight = 0.0 if column.is_binary else 1.0
     if len(seeds) == sizes[first].sum():  # no two points share a seed
         errors = np.array([np.linalg.norm(point_deviations) for point_deviations in deviations])
         cubes = np.array([(point_deviations**3).sum() for point_deviations in deviations])
-        skewness = _cube_factor(sizes) * cubes / np.maximum(errors, ROUNDING) ** 3
+        skewness = cube_weight * _cube_factor(sizes) * cubes / np.maximum(errors, ROUNDING) ** 3
         noise = csr_array((errors, (points, cells)))
         return Estimates(means, noise, np.maximum(sizes[first] - 1.0, 1.0), skewness[first])
     noise = csr_array((np.concatenate(deviations), (rows, np.repeat(cells, sizes))))
     size = float(len(sizes) / (1 / sizes).sum())
-    return Estimates(means, noise, max(size - 1, 1.0), _cube_factor(size))
+    return Estimates(means, noise, max(size - 1, 1.0), cube_weight * _cube_factor(size))
 
 
 def _cube_factor(n: float | Values) -> float | Values:
