@@ -95,6 +95,8 @@ def is_boolean(value: Any) -> bool:
 
 def _peek(model: Any, name: str) -> Any:
     try:
-        return getattr(model, name, None)
-    except Exception:  # noqa: BLE001 - a property that the model never asks in this state
+        value = getattr(model, name, None)
+        # A method such as `is_done()` only answers. One such as `finished()` may act.
+        return value() if callable(value) and name.startswith(("is_", "has_")) else value
+    except Exception:  # noqa: BLE001 - the model never asks in this state, or asks with arguments
         return None

@@ -132,7 +132,8 @@ def has_flag(model: Any, names: Any) -> bool:
     for name in names:
         try:
             value = getattr(model, name, None)
-        except Exception:  # a property that has no value in this state
+            value = value() if callable(value) and name.startswith(("is_", "has_")) else value
+        except Exception:  # it has no value in this state
             value = None
         if type(value).__name__ in ("bool", "bool_") and value:
             return True

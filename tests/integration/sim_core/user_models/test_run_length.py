@@ -62,6 +62,12 @@ class Property(Clock):
         pass
     is_done = property(lambda self: self.t >= self.end)
 
+class Method(Clock):
+    def look(self):
+        pass
+    def is_done(self):
+        return self.t >= self.end
+
 class Blinking(Clock):
     def look(self):
         self.finished = self.t % 7 == 6
@@ -166,7 +172,9 @@ def test_model_with_a_flag_runs_to_its_end_as_by_hand():
         assert str(OPEN) not in said.replace(",", "")
 
 
-@pytest.mark.parametrize(("model", "end"), [("Clock", 5000), ("LateFlag", 150), ("Property", 1)])
+@pytest.mark.parametrize(
+    ("model", "end"), [("Clock", 5000), ("LateFlag", 150), ("Property", 1), ("Method", 7)]
+)
 def test_other_flags_end_a_run_too(model, end):
     found = ran("--model", f"m.py:{model}", f"parameters.end={end}", ONE)
     assert (found.values("t"), found.warnings) == ([end], [])
@@ -189,7 +197,12 @@ def test_other_commands_ask_for_the_steps_too(command):
 
 @pytest.mark.parametrize(
     ("model", "stop_when"),
-    [("Property", "is_done"), ("Number", "not running"), ("Returning", "not step")],
+    [
+        ("Property", "is_done"),
+        ("Method", "is_done"),
+        ("Number", "not running"),
+        ("Returning", "not step"),
+    ],
 )
 def test_sign_of_the_end_is_neither_followed_nor_passed_without_asking(model, stop_when):
     given = "--model", f"m.py:{model}", "parameters.end=5", "simulation.steps=9", ONE
