@@ -57,6 +57,7 @@ TABLES_FOLDER = "QUORUMLAB_TABLES"
 The folder holds data that is already parsed. The variable's name is repeated here rather than
 imported from the model's settings, because those are slow to import.
 """
+JUPYTERS_BACKEND = "matplotlib_inline"
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 UNDELIVERABLE = Event()
 """Set when Prefect's server is down, so that this process does not wait for it at exit.
@@ -167,7 +168,7 @@ def prepare_process() -> None:
     except FileNotFoundError:
         raise UserError("the current folder was deleted. Change to another one with cd") from None
     os.environ.pop("PYTHONIOENCODING", None)  # child processes write to logs, not to the terminal
-    os.environ["MPLBACKEND"] = "Agg"  # Jupyter's kernel names one that this Python may lack
+    os.environ["MPLBACKEND"] = "Agg"  # a command opens no window, whichever backend it inherits
     correct_inherited_settings()
     # OpenBLAS's idle threads busy-wait, which takes CPU time from the workers.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -181,7 +182,7 @@ def prepare_process() -> None:
 def correct_inherited_settings() -> None:
     """Correct inherited environment variables that would make libraries fail.
 
-    These are the variables for proxies, certificates, Prefect's address and home folders.
+    These are the variables for proxies, certificates, Matplotlib, Prefect's address and home folders.
     """
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or ""
     hosts = [host.strip() for host in direct.split(",") if host.strip()]
@@ -197,6 +198,8 @@ def correct_inherited_settings() -> None:
     for name in ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"):
         if not os.access(os.environ.get(name, "/"), os.R_OK):
             del os.environ[name]
+    if JUPYTERS_BACKEND in os.environ.get("MPLBACKEND", "") and not find_spec(JUPYTERS_BACKEND):
+        os.environ["MPLBACKEND"] = "Agg"  # a notebook has started a script in another environment
     if url := os.environ.get("PREFECT_API_URL"):
         os.environ["PREFECT_API_URL"] = api_url(url)
     try:

@@ -68,3 +68,12 @@ def test_settings_that_can_be_used_stay(monkeypatch: pytest.MonkeyPatch, tmp_pat
         monkeypatch.setenv(name, value)
     correct_inherited_settings()
     assert {name: os.environ[name] for name in settings} == settings
+
+
+@pytest.mark.parametrize("is_installed", [False, True])
+def test_script_keeps_jupyters_backend_only_if_it_has_it(monkeypatch, is_installed):
+    inline = "module://matplotlib_inline.backend_inline"
+    monkeypatch.setenv("MPLBACKEND", inline)
+    monkeypatch.setattr("quorumlab.flows.environment.find_spec", lambda _: is_installed)
+    correct_inherited_settings()
+    assert os.environ["MPLBACKEND"] == (inline if is_installed else "Agg")
