@@ -1,4 +1,4 @@
-# Deployments: flows that a worker runs when you start them in Prefect's UI, or on a schedule.
+# Deployments: flows that a worker runs when you start them. None has a schedule until you add one.
 # `quorumlab up` registers them. With your own server, run:
 #   python -m quorumlab.flows.services.register      (work pool, deployments, crash detection)
 #   prefect worker start --pool quorumlab
@@ -61,8 +61,6 @@ deployments:
     work_pool: *pool
     concurrency_limit: *one_or_none
     parameters: {repeat: 5}
-    schedules:
-      - {cron: "0 3 * * *", timezone: UTC, slug: nightly}
 
   - name: hourly-canary
     description: Run a small fixed experiment again. Fails if its results have changed.
@@ -70,8 +68,6 @@ deployments:
     tags: [quorumlab, check]
     work_pool: *pool
     concurrency_limit: *one_or_none
-    schedules:
-      - {cron: "17 * * * *", timezone: UTC, slug: hourly}
 
   - name: reconcile
     description: Resume crashed experiments, publish missing results, and verify all hash chains.
@@ -79,8 +75,6 @@ deployments:
     tags: [quorumlab, check]
     work_pool: *pool
     concurrency_limit: *one_or_none
-    schedules:
-      - {cron: "*/30 * * * *", timezone: UTC, slug: half-hourly}
 
   - name: clean
     description: Free disk space. Keeps results and everything needed to resume or verify them.
@@ -88,5 +82,3 @@ deployments:
     tags: [quorumlab, maintenance]
     work_pool: *pool
     concurrency_limit: *one_or_none
-    schedules:
-      - {cron: "30 4 * * *", timezone: UTC, slug: daily, parameters: {dry_run: false}}

@@ -13,7 +13,7 @@ as data: they cannot choose a program, and can choose only files that the projec
     form_fields.py    what those two share; `forms.py` and `study_forms.py` are their entry points
     prefect_flow.py   the form `experiment`, which takes a whole configuration
     study.py          a scheduled study, whose experiments are compared with earlier ones
-    maintenance.py    the schedules `benchmark`, `canary`, `reconcile` and `clean`
+    maintenance.py    the flows `benchmark`, `canary`, `reconcile` and `clean`
 
 For example, a user enters `[1, 2]` for `tills` in the form of `conf/model/shop.yaml`.
 `model_form.py` builds the overrides `model=shop parameters.tills=1,2`. `experiment_steps.py`

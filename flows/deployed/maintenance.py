@@ -1,6 +1,6 @@
-"""The flows that run on a schedule: `benchmark`, `canary`, `reconcile` and `clean`.
+"""The flows for upkeep: `benchmark`, `canary`, `reconcile` and `clean`.
 
-Their schedules are in `prefect.yaml`. The docstring of each flow is shown in its form. Flows that
+They have no schedule unless the user adds one. The docstring of each flow is shown in its form. Flows that
 need the ledger do nothing while another host, such as the node of a SLURM job, is using the
 workspace.
 """

@@ -28,6 +28,7 @@ from prefect.exceptions import ObjectNotFound
 from prefect.settings import get_current_settings
 from typer import BadParameter, Option
 
+from quorumlab.flows.config.own_models import registered_models
 from quorumlab.flows.config.registered import has_own_default
 from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
@@ -106,11 +107,10 @@ def register(
 def _read_built_in_deployments() -> dict[str, Any]:
     """Return quorumlab's prefect.yaml.
 
-    If the project has its own default model, the deployments of the built-in network model are
-    omitted.
+    If the project has a model of its own, the deployments of the built-in network model are omitted.
     """
     content: dict[str, Any] = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())
-    if has_own_default():
+    if registered_models() or has_own_default():
         content["deployments"] = [d for d in content["deployments"] if d["name"] not in OF_NETWORK]
     return content
 

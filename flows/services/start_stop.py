@@ -92,11 +92,13 @@ WORKER_OFFSET = 80
 fixed one, two workspaces that start at the same time would both find it free."""
 RAY_PORT = 8265
 PAGES = {
-    PREFECT: "start experiments (click Deployments)",
+    PREFECT: "start experiments",
     MLFLOW: "browse runs (click Model training)",
     DASHBOARD: "watch progress and compare results",
     RAY: "see which experiments use the CPUs (click Jobs)",
 }
+LATEST_FIRST = "v2/deployments?sort=CREATED_DESC"
+"""Prefect sorts by name unless told otherwise. The user's deployments are registered last."""
 WITH_LOGIN = (MLFLOW, DASHBOARD)
 START_SECONDS = 180.0
 LOG_LINES = 8
@@ -416,7 +418,8 @@ def _print_addresses(
         if name != RAY or has_ray:
             address = services[name].address.removesuffix("/api")
             link = with_token(address, token) if name in WITH_LOGIN else address
-            lines += [f"{name:<10} {link}", f"{'':<10} {purpose}"]
+            forms = f", yours first: {address}/{LATEST_FIRST}" if name == PREFECT else ""
+            lines += [f"{name:<10} {link}", f"{'':<10} {purpose}{forms}"]
     lines += [
         "",
         "The links to MLflow and the dashboard log you in, so do not share them.",

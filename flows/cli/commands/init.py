@@ -11,12 +11,15 @@ from contextlib import chdir
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import yaml  # type: ignore[import-untyped]
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
 from rich.console import Console
 
 from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.overrides import as_name, choose_model, quote_options, quote_title
+from quorumlab.flows.config.project_files import unreadable
 from quorumlab.flows.config.registered import CLASSES, registration
+from quorumlab.flows.config.study_model import names_a_model
 from quorumlab.flows.config.swept_policies import offered_settings
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import ConfigurationError, UserError
@@ -29,6 +32,7 @@ from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.text.yaml_limits import open_yaml
 from quorumlab.sim_core.user_models.binding import FirstLook
 from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
@@ -156,12 +160,29 @@ def _example_files(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
 
 
 def _default_model_files(folder: Path, model: str) -> dict[str, str]:
-    """Return the files that make a model the default, or none if `conf/` already has YAML files."""
-    if any(folder.glob("conf/**/*.yaml")):
+    """Return the files that make a model the default, or none if that could change what `conf/` means.
+
+    Only a study that names its model is sure to mean the same afterwards.
+    """
+    safe = {folder / "conf" / "study" / f"{study}.yaml" for study in _models_of_studies(folder)}
+    if set(folder.glob("conf/**/*.yaml")) - safe:
         return {}
     return {
         f"conf/{file}": _render(file, name=model) for file in ("config.yaml", "default_model.yaml")
     }
+
+
+def _models_of_studies(folder: Path) -> dict[str, str]:
+    """Return the key `model` of each study that has one, by the study's name."""
+    models = {}
+    for file in sorted(folder.glob("conf/study/*.yaml")):
+        try:
+            study = yaml.safe_load(open_yaml(file))
+        except (OSError, ValueError, yaml.YAMLError) as error:
+            raise unreadable(file, error) from error
+        if names_a_model(study):
+            models[file.stem] = study["model"]
+    return models
 
 
 def _study_name(folder: Path, model: str) -> str:
@@ -200,10 +221,11 @@ def _user_model_files(
         for key, value in registered.parameters.items()
         if key not in registered.needed and key not in given
     }
+    program = _source_settings(registered.config, folder.resolve())
     model_file = _render(
         "own_model.yaml",
         name=name,
-        source=yaml_text(_source_settings(registered.config, folder.resolve())),
+        source=yaml_text(program),
         **_binding_template_values(registered.config),
         needed=list(needed),
         parameters=yaml_text(needed | given).rstrip() if needed or given else "",
@@ -212,27 +234,40 @@ def _user_model_files(
         defaults=yaml_text(defaults) if defaults else "NAME: VALUE",
     )
     study = _study_name(folder, name)
+    own = [
+        each
+        for each, named in _models_of_studies(folder).items()
+        if named in (name, model, program["program"])
+    ]
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
     if not (needed or sweep) and _needs_steps(registered.config):
         advice.append(f"set simulation.steps in conf/model/{name}.yaml")
+    files = {f"conf/model/{name}.yaml": model_file}
     if sweep and all(PLAIN_KEY.fullmatch(key) for key in sweep):
-        study_file = _render(
+        files[f"conf/study/{study}.yaml"] = _render(
             "sweep.yaml",
             name=name,
             study=study,
             source=source,
             settings=yaml_text(_for_sweeper(sweep)),
         )
-    else:
-        study_file = _render("study.yaml", name=name, study=study, **_first_question(defaults))
+    elif not own:
+        files[f"conf/study/{study}.yaml"] = _render(
+            "study.yaml", name=name, study=study, **_first_question(defaults)
+        )
+    first = own[0] if own else study
+    default = _default_model_files(folder, name)
+    if not default and not (folder / "conf" / "default_model.yaml").exists():
+        advice.append(
+            f"# conf/ may rely on its default model, which stays. Choose yours with model={name}"
+        )
     return {
-        f"conf/model/{name}.yaml": model_file,
-        f"conf/study/{study}.yaml": study_file,
-        **_default_model_files(folder, name),
-        "prefect.yaml": _render("prefect.yaml", name=name, study=study),
+        **files,
+        **default,
+        "prefect.yaml": _render("prefect.yaml", name=name, study=first),
     }, [
         *advice,
-        f"quorumlab run +study={study}",
+        f"quorumlab run +study={first}",
         f"# to detect regressions, say in conf/model/{name}.yaml whether higher or lower is better",
     ]
 

@@ -61,6 +61,26 @@ def test_init_overwrites_nothing():
     assert yaml.safe_load(before[Path("conf/model/shop.yaml")])["program"] == "model.py:shop"
 
 
+@pytest.mark.parametrize("names_its_model", [True, False])
+def test_init_builds_on_a_saved_study_and_schedules_nothing(tmp_path, monkeypatch, names_its_model):
+    (tmp_path / "conf/study").mkdir(parents=True)
+    monkeypatch.chdir(tmp_path)
+    Path("model.py").write_text("def shop(rate=1.0):\n    return {'cost': rate}")
+    head = "model: model.py:shop\n" if names_its_model else ""
+    Path("conf/study/own.yaml").write_text(f"{head}experiment: {{replicates: 2}}")
+    output = StringIO()
+    init_project(Path(), Console(file=output), model="model.py:shop")
+    assert Path("conf/config.yaml").exists() == names_its_model
+    assert Path("conf/study/example.yaml").exists() != names_its_model
+    assert ("Choose yours with model=shop" in output.getvalue()) != names_its_model
+    text = Path("prefect.yaml").read_text()
+    _, nightly = yaml.safe_load(text)["deployments"]
+    assert nightly["parameters"]["study"] == ("own" if names_its_model else "example")
+    assert "schedules" not in nightly
+    _, chosen = yaml.safe_load(text.replace("# schedules:", "schedules:"))["deployments"]
+    assert chosen["schedules"][0]["cron"] == "0 2 * * *"
+
+
 @pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_form_has_the_types_of_the_model_and_sweeps_its_lists():
@@ -133,7 +153,7 @@ def test_night_is_compared_with_the_last_that_passed_or_was_accepted():
 @pytest.mark.nightly
 def test_metric_without_randomness_can_be_worse():
     night("a", 100, "metrics.sum=higher")
-    assert night("b", 100, "metrics.sum=higher", "parameters.rate=3")[0] == "passed"
+    assert night("b", 100, "metrics.sum=higher", "parameters.rate=3")[0] == "changed"
     assert night("c", 100, "metrics.sum=higher", "parameters.rate=2")[0] == "worse"
 
 
@@ -155,6 +175,7 @@ def test_mistake_in_one_deployment_stops_no_other(capsys):
     _, nightly = yaml.safe_load(Path("prefect.yaml").read_text())["deployments"]
     Path("conf/study/typo.yaml").write_text("# @package _global_\nexperiment: {replicas: 3}")
     Path("conf/model/broken.yaml").write_text("program: model.py:shop\nparameters: {rat: 2}")
+    nightly["schedules"] = [{"cron": "0 2 * * *"}]
     mistakes = {
         "did you mean schedules": {"shedules": []},
         "cron": {"schedules": [{"cron": "at night"}]},

@@ -55,9 +55,5 @@ def services_of(project):
         f"output.plots={has_plots} validation=off executor.num_cpus=1"
     )
     for program in serve(project):
-        services = Services(program, ())
-        for deployment in services.ask("POST", "deployments/filter", {}).json():
-            if "quorumlab" in deployment["tags"]:  # maintenance would start by the clock
-                services.ask("POST", f"deployments/{deployment['id']}/pause_deployment")
-        yield services
+        yield Services(program, ())
     assert processes_of(project) == []
