@@ -142,21 +142,52 @@ def live(part: Callable[..., None], *arguments: Any) -> None:
     st.fragment(partial(part, *arguments), run_every=seconds or None)()
 
 
-def choose_experiment(*, has_label: bool = True) -> str | None:
-    """Show the experiment selector and return the choice, or None if there are no experiments."""
+def choose_experiment(*, has_label: bool = True, default: str | None = None) -> str | None:
+    """Show the experiment selector and return the choice, if any. The default is the latest."""
     if workspace().has_ledger or st.session_state.get("answers"):
         found = query(experiments)
         if found is None:
             return None
         if found:
-            label: Any = "visible" if has_label else "collapsed"
-            options: dict[str, Any] = {"bind": "query-params", "label_visibility": label}
-            return str(st.selectbox("Experiment", found, key="experiment", **options))
+            return _choose_among(list(found), default, has_label=has_label)
     st.info(
         "This workspace has no experiment. Run one to see it here: `quorumlab run +study=quickstart`",
         icon=":material/info:",
     )
     return None
+
+
+def _choose_among(names: list[str], default: str | None, *, has_label: bool) -> str | None:
+    """Show the selector, and keep its choice in the address.
+
+    Streamlit's own binding would drop the first option from the address, and ignore an unknown name.
+    """
+
+    def note_choice() -> None:
+        st.query_params["experiment"] = st.session_state["experiment"] or ""
+
+    wanted = st.query_params.get("experiment") or default or names[0]
+    chosen = wanted if wanted in names else None
+    st.session_state["experiment"] = chosen
+    label: Any = "visible" if has_label else "collapsed"
+    st.selectbox(
+        "Experiment",
+        names,
+        index=None if chosen is None else 0,
+        key="experiment",
+        on_change=note_choice,
+        label_visibility=label,
+    )
+    if chosen is None:
+        show_unknown(wanted)
+    else:
+        st.query_params["experiment"] = chosen
+    return chosen
+
+
+def show_unknown(name: str) -> None:
+    """Say that the address names an experiment that does not exist."""
+    st.warning(f"This workspace has no experiment {for_markdown(name)}. Choose another one.")
 
 
 def choose_run(name: str) -> Any:

@@ -19,6 +19,8 @@ from quorumlab.tasks.report.json_files import reading_json
 from quorumlab.tasks.service_processes import read_services
 
 MAX_EXPERIMENTS = 50
+OF_THE_MOMENT = ("cpu", "throughput", "slow ledger")
+"""The kinds of issues that no longer matter when an experiment has ended."""
 Advice = tuple[str, str, str]
 """Severity, problem, and what to do."""
 
@@ -72,11 +74,14 @@ def experiment_advice(place: Workspace, name: str, state: str) -> Iterator[Advic
         yield "high", f"{name} is {state}", f"quorumlab resume {name}"
     elif state == "failed":
         yield "high", f"{name} has failed", f"quorumlab status {name}"
+    past = () if state == "running" else OF_THE_MOMENT
     for at, issue in read_issues(place.experiment(name)):
-        yield issue.severity, f"{name}: {issue.text} (at {ui.clock(at)})", issue.advice
+        if issue.kind not in past:
+            yield issue.severity, f"{name}: {issue.text} (at {ui.clock(at)})", issue.advice
     summary = read_summary(place, name)
     for issue in summary.get("issues") or []:
-        yield issue["severity"], f"{name}: {issue['text']}", issue["advice"]
+        if issue.get("kind") not in past:
+            yield issue["severity"], f"{name}: {issue['text']}", issue["advice"]
     for failed in (summary.get("validation") or {}).get("failed") or []:
         what = f"{name}: {failed['expectation']}: {failed['detail']}"
         yield "critical", what, f"quorumlab verify {name}"

@@ -44,8 +44,9 @@ def show() -> None:
     unit = case["unit"].iloc[-1]
     direction = trend(case["median"].tolist())
     caption = f"{name}: median in {unit}, {direction or 'too few reports for a trend'}"
-    medians = case[["time", "median"]].rename(columns={"median": unit})
-    ui.show_line(medians, unit, caption, key="trend")
+    title = f"Median ({unit})"
+    medians = case[["time", "median"]].rename(columns={"median": title})
+    ui.show_line(medians, title, caption, key="trend")
     columns = ["time", "commit", "median", "p95", "p99", "peak_rss_mb", "n"]
     columns += [name for name in FURTHER_COLUMNS if name in case and case[name].count()]
     ui.show_table(case[columns].iloc[::-1], caption, key="trend_table")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import streamlit as st
 from rich.console import Console
 
-from quorumlab.dashboard.components import choose_experiment, query, workspace
+from quorumlab.dashboard.components import choose_experiment, query, show_unknown, workspace
 from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.dashboard.reports import show_page
 from quorumlab.flows.cli.commands.compare import compare_experiments
@@ -29,7 +29,9 @@ def show() -> None:
         choose_experiment()  # shows the hint for an empty workspace
         return
     linked = st.query_params.get("experiment", "")
-    first = [linked] if linked in known else list(known)[:1]
+    first = [name for name in known if name == linked] if linked else list(known)[:1]
+    if not first:
+        show_unknown(linked)
     names = st.multiselect("Experiments", known, first, max_selections=10, key="compared")
     if not names:
         st.info("Choose an experiment.", icon=":material/info:")
@@ -81,7 +83,7 @@ def compare(ledger: Ledger, names: tuple[str, ...], baseline: str | None, metric
     """Return a page that ranks the points of experiments, and compares them with a baseline.
 
     Raises:
-        UserError: there are too many runs, or the versions of the model differ.
+        UserError: there are too many runs.
     """
     _expect_few_runs(ledger, names)
     with TemporaryFolder() as folder:
@@ -93,5 +95,6 @@ def compare(ledger: Ledger, names: tuple[str, ...], baseline: str | None, metric
             baseline=baseline,
             metrics=[metric] if metric else (),
             html_file=page,
+            across_versions=True,  # the page then says what differs
         )
         return page.read_text("utf-8")

@@ -94,7 +94,8 @@ def _show_entry(entry: Entry) -> None:
     if summary.n_warnings:
         st.caption(f"The report has {counted(summary.n_warnings, 'warning')}.")
     chosen = urlencode({"experiment": entry.name})
-    st.markdown(f"[Report](live?{chosen}) · [Compare](compare?{chosen})")
+    network = f" · [Network](network?{chosen})" if entry.model == "network" else ""
+    st.markdown(f"[Report](live?{chosen}) · [Compare](compare?{chosen}){network}")
 
 
 def _show_verdict(name: str) -> None:
@@ -105,7 +106,9 @@ def _show_verdict(name: str) -> None:
         st.warning(for_markdown(str(error)))
         return
     if night is not None:
-        show = st.error if night.status == Status.WORSE else st.success
+        show = st.success if night.is_green else st.warning
+        if night.status == Status.WORSE:
+            show = st.error
         show(f"**{for_markdown(night.outcome.capitalize())}.** {for_markdown(night.headline)}")
 
 

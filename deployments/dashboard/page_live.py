@@ -44,8 +44,8 @@ def show() -> None:
         name = ui.choose_experiment(has_label=False)
         if name is None:
             return
-        _links(name)
-    ui.live(_results, name)
+        has_report = _links(name)
+    ui.live(_results, name, has_report)
     if st.toggle("Runs", key="shows_runs"):
         _runs(name)
     if st.toggle("Resources", key="shows_resources"):
@@ -61,7 +61,8 @@ def progress_of(ledger: Ledger, name: str) -> Progress:
     )
 
 
-def _links(name: str) -> None:
+def _links(name: str) -> bool:
+    """Show the buttons, and return whether one of them downloads the report."""
     folder = ui.workspace().folder
     if prefect := experiment_pages(name, folder).get(IN_PREFECT):
         st.link_button("In Prefect", prefect)
@@ -71,13 +72,17 @@ def _links(name: str) -> None:
         if server and (mlflow := links_on(server, folder, name).get(ALL_POINTS)):
             st.link_button("In MLflow", mlflow)
     report = ui.workspace().experiment(name) / PAGE
-    if report.is_file():
+    has_report = report.is_file()
+    if has_report:
         st.download_button(
             "Download the report", report.read_bytes, f"{name}.html", on_click="ignore"
         )
+    return has_report
 
 
-def _results(name: str) -> None:
+def _results(name: str, has_button: bool) -> None:  # noqa: FBT001 - `live` passes it by position
+    if not has_button and (ui.workspace().experiment(name) / PAGE).is_file():
+        st.rerun()  # the buttons are outside of the part that refreshes itself
     progress = ui.query(progress_of, name)
     if progress is None:
         return

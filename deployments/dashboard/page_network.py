@@ -16,7 +16,7 @@ from quorumlab.dashboard import network_story as words
 from quorumlab.dashboard.network_charts import draw_nodes, draw_timeline
 from quorumlab.dashboard.network_replay import Replay, Snapshot, recorded_digests, replay_of
 from quorumlab.dashboard.page_ledger import proposals
-from quorumlab.dashboard.queries import open_ledger
+from quorumlab.dashboard.queries import models_by_experiment, open_ledger
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.escaping import for_markdown
 
@@ -41,7 +41,9 @@ def show() -> None:
     """Show the page."""
     st.title("Network")
     with st.container(horizontal=True):
-        name = ui.choose_experiment()
+        models = ui.query(models_by_experiment) if ui.workspace().has_ledger else None
+        networks = (name for name, model in (models or {}).items() if model == "network")
+        name = ui.choose_experiment(default=next(networks, None))
         run = ui.choose_run(name) if name else None
     if name is None or run is None:
         return

@@ -18,6 +18,7 @@ from quorumlab.dashboard import (
 )
 from quorumlab.dashboard.components import query, show_controls, workspace
 from quorumlab.dashboard.queries import models_by_experiment
+from quorumlab.flows.speed.benchmarks.reports import FOLDER
 
 ICON = Path(__file__).with_name("icon.svg")  # Streamlit loads its own icons from the internet
 LOGO = str(ICON.with_name("logo.svg"))
@@ -35,24 +36,24 @@ def show_start() -> None:
     st.info("Start experiments from the forms in Prefect. `quorumlab up` prints its address.")
 
 
-def visibility_of_network() -> Literal["visible", "hidden"]:
-    """Offer the page of networks unless the chosen experiment, or else the latest, has another model."""
-    models = query(models_by_experiment) if workspace().has_ledger else None
-    chosen = st.session_state.get("experiment") or st.query_params.get("experiment")
-    shown = [models[chosen]] if models and chosen in models else [*(models or {}).values()][:1]
-    return "hidden" if shown and shown != ["network"] else "visible"
+def visible_if(has_content: object) -> Literal["visible", "hidden"]:
+    """Offer a page in the menu only if it has something to say. Its address works in any case."""
+    return "visible" if has_content else "hidden"
 
 
 st.set_page_config(page_title="quorumlab", page_icon=ICON, layout="wide")
 st.logo(LOGO, icon_image=str(ICON), size="large")
+MODELS = query(models_by_experiment) if workspace().has_ledger else None
+OF_NETWORKS = visible_if("network" in (MODELS or {}).values())
+OF_BENCHMARKS = visible_if(any((workspace().folder / FOLDER).glob("*.json")))
 LIVE = st.Page(page_live.show, title="Live", icon=":material/monitoring:", url_path="live")
 PAGES = (
     st.Page(show_first_page, title="Experiments", icon=":material/list:", default=True),
     LIVE,
-    st.Page(page_network.show, title="Network", icon=":material/hub:", url_path="network", visibility=visibility_of_network()),
-    st.Page(page_ledger.show, title="Ledger", icon=":material/link:", url_path="ledger"),
+    st.Page(page_network.show, title="Network", icon=":material/hub:", url_path="network", visibility=OF_NETWORKS),
+    st.Page(page_ledger.show, title="Ledger", icon=":material/link:", url_path="ledger", visibility=OF_NETWORKS),
     st.Page(page_compare.show, title="Compare", icon=":material/balance:", url_path="compare"),
-    st.Page(page_benchmarks.show, title="Benchmarks", icon=":material/speed:", url_path="benchmarks"),
+    st.Page(page_benchmarks.show, title="Benchmarks", icon=":material/speed:", url_path="benchmarks", visibility=OF_BENCHMARKS),
     st.Page(page_advice.show, title="Advice", icon=":material/lightbulb:", url_path="advice"),
     st.Page(show_start, title="Start", url_path="start", visibility="hidden"),
 )  # fmt: skip

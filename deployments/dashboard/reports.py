@@ -55,7 +55,10 @@ def paced_report(name: str, version: Hashable, *, is_running: bool) -> None:
 
 def show_page(page: str, title: str) -> None:
     """Show a page that quorumlab has just made."""
-    st.iframe(page, height=HEIGHT, alt=title)
+    # Within a frame, a link to a part of the page would start from the dashboard's address.
+    st.iframe(
+        page.replace(' href="#warnings"', ' href="about:srcdoc#warnings"'), height=HEIGHT, alt=title
+    )
 
 
 def _page_of(name: str) -> str:

@@ -28,7 +28,7 @@ from quorumlab.flows.launch import Naming, prepare
 from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.slurm.submit import results_of, submit
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import PrefectUnseen, QuorumlabError, RunFailed
+from quorumlab.sim_core.errors import ConfigurationError, PrefectUnseen, QuorumlabError, RunFailed
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
@@ -98,7 +98,20 @@ def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Poi
 def run_composed(config: ExperimentConfig, points: list[Point], run_name: str | None = None) -> str:
     """Like `run_from_form`, for an experiment that `compose_for_worker` has composed."""
     with named_after(run_name, config) as named:
-        return run_prepared(prepare_in_flow(named, points))
+        return run_prepared(_prepare_with_drawable_figures(named, points))
+
+
+def _prepare_with_drawable_figures(config: ExperimentConfig, points: list[Point]) -> NamedPlan:
+    """Plan an experiment without the figures that do not fit its points. A form cannot change a figure."""
+    try:
+        return prepare_in_flow(config, points)
+    except ConfigurationError as error:
+        figures = config.named_figures
+        drawable = {name: each for name, each in figures.items() if error.key != f"figures.{name}"}
+        if len(drawable) == len(figures):
+            raise
+        get_run_logger().warning("A figure is left out. %s", str(error))
+    return _prepare_with_drawable_figures(config.model_copy(update={"figures": drawable}), points)
 
 
 @contextmanager

@@ -164,7 +164,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         is_figure_first=is_sweep and bool(findings.figure_files) and not failures,
         is_lead_explored=bool(views) and is_sweep and is_explored,
         views=views,
-        scripts=[*scripts, _read_asset("sorting.js")],
+        scripts=[*scripts, _read_asset("sorting.js"), _read_asset("place.js")],
         style=style,
         found=replace(findings, tables=list(map(as_shown, findings.tables))),
         words=subject.words,

@@ -1,6 +1,7 @@
 """The form of a study: its fields, the experiment that it starts, and its registration."""
 
 from contextlib import nullcontext
+from pathlib import Path
 
 import pytest
 from prefect.client.orchestration import get_client
@@ -16,6 +17,7 @@ from quorumlab.flows.deployed.study_form import study_form
 from quorumlab.flows.services.plain_forms import deployments_in
 from quorumlab.flows.services.register import register_deployments
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.user_models import frozen
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect.flow_run_states import FLOWS
@@ -98,6 +100,17 @@ def test_parts_share_a_field_only_if_they_have_the_same_values():
     )
     changed = submitted(form, large_tills=[7], wage=[10, 14, 0.5], replicates=2)
     assert changed == of_file(f"{OWN}experiment: {{replicates: 2}}{edited}")
+
+
+@pytest.mark.usefixtures("prefect_here")
+def test_form_leaves_out_a_figure_whose_axis_has_one_value(monkeypatch):
+    monkeypatch.setenv("QUORUMLAB_OVERRIDES", QUICK)
+    grid = 'points: {grid: ["parameters.tills=1,2", "parameters.wage=10,20"]}\n'
+    figures = "figures: {a: {x: tills, y: cost, kind: bar}, b: {x: wage, y: cost}}"
+    form_of(OWN + grid + figures)(tills=[2], replicates=2, name="one")
+    assert quorumlab.load("one").means["cost"].tolist() == [20, 40]
+    with opened(Path("workspace")) as (_, ledger):
+        assert [*ledger.experiment("one").config["figures"]] == ["b"]
 
 
 NETWORK = "simulation: {nodes: 6, steps: 3}\n"

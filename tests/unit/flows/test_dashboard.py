@@ -67,6 +67,17 @@ def test_first_page_lists_the_experiments_with_their_answers(finished, show):
     assert f"(compare?experiment={NAME})" in shown
 
 
+def test_address_keeps_its_experiment_and_an_unknown_one_gets_a_message(finished, show):
+    page = show("advice", finished)
+    assert page.query_params["experiment"] in ("other", ["other"]), "although it is the latest"
+    assert page.selectbox[0].select(NAME).run().query_params["experiment"] in (NAME, [NAME])
+    page.query_params["experiment"] = "gone"
+    page.run()
+    assert page.selectbox[0].value is None
+    assert "no experiment gone" in page.warning[-1].value
+    assert page.selectbox[0].select("other").run().selectbox[0].value == "other"
+
+
 def test_ledger_page_shows_the_proposals_of_the_chosen_run(finished: Path, show: Show) -> None:
     page = show("ledger", finished)
     assert not page.info, "no proposal is found"
@@ -228,6 +239,7 @@ def test_advice_is_that_of_the_last_command(copied: Path) -> None:
     file = copied / "experiments" / NAME / "summary.json"
     noted = json.loads(file.read_text())
     noted["issues"] = [{"severity": "high", "text": "busy", "advice": "wait"}]
+    noted["issues"] += [{"kind": "cpu", "severity": "high", "text": "long ago", "advice": "wait"}]
     noted["validation"]["failed"] = [{"expectation": "votes are few", "detail": "they are not"}]
     file.write_text(json.dumps(noted))
     found = experiment_advice(place, NAME, "finished")

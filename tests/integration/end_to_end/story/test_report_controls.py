@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 from playwright.sync_api import expect
 
+from quorumlab.dashboard import reports
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.findings.charts.gallery import render
 from quorumlab.sim_core.findings.charts.of_table import Placement, draw
@@ -120,6 +121,31 @@ def test_explorer_draws_the_table_of_each_view(page, opened, study):
             assert marks_in(drawn) == marks_in(render_chart("c", Placement(table).chart()).svg), (
                 roles
             )
+
+
+def test_reader_keeps_their_place_when_the_dashboard_replaces_a_report(page, opened, monkeypatch):
+    _, file = opened(runs_of(lambda k, a, b: a + 5 * b + k, grid(a=[1, 2, 3], b=[1, 2]), 3))
+    report = file.read_text("utf-8").replace(
+        "</main>", '<a href="#warnings">go</a><p id="warnings"></main>'
+    )
+    replace = "text => { document.querySelector('iframe').srcdoc = text }"
+    monkeypatch.setattr(reports.st, "iframe", lambda text, **_: page.evaluate(replace, text))
+    page.goto("about:blank")
+    page.set_content('<iframe width="900" height="200"></iframe>')
+    frame = page.frame_locator("iframe")
+    reports.show_page(report, "first")
+    frame.locator("[name=x]").select_option(label="b")
+    expect(frame.locator("#view")).to_have_attribute("aria-busy", "false")
+    frame.get_by_role("link", name="go", exact=True).click()
+    expect(frame.locator("#warnings")).to_be_attached()
+    page.frames[1].evaluate(
+        "new Promise(done => { onscroll = done; scrollTo(0, 321) }).then(() => 0)"
+    )
+    reports.show_page(report.replace("</main>", "<p>newer</p></main>"), "second")
+    expect(frame.get_by_text("newer", exact=True)).to_be_attached()
+    expect(frame.locator("#view")).to_have_attribute("aria-busy", "false")
+    expect(frame.locator("#command")).to_contain_text("--x b")
+    assert page.frames[1].evaluate("scrollY") == 321
 
 
 def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
