@@ -24,7 +24,8 @@ from quorumlab.flows.deployed.sweep import Study
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
-from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
@@ -47,7 +48,7 @@ from quorumlab.tasks.monitoring.issues import Alerts, Issue
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
 from quorumlab.tasks.prefect.artifacts import as_data_url
-from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
+from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done, name_flow_run
 
 
 def _flow_run_name() -> str:
@@ -126,6 +127,9 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
 def _announce(night: Night, config: ExperimentConfig) -> None:
     with opened(config.workspace) as (_, ledger):
         get_run_logger().info("%s", night.headline)
+        if not night.is_green:
+            note_flow_run(ledger, night.title, find_experiment(ledger, night.name))
+            name_flow_run(night.title)
         figure = Workspace(config.workspace).experiment(night.name) / FIGURE
         text = night.to_markdown(as_data_url(figure))
         keep_for_programs("regression", text, f"{night.name}: {night.status}")

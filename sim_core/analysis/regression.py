@@ -132,6 +132,13 @@ class Regression:
         losses = list(filter(is_worse, reported.comparisons)) or filter(is_worse, reported.overall)
         return [*(loss.sentence for loss in losses), *self.lost]
 
+    @property
+    def changed(self) -> list[Comparison]:
+        """The outcomes with a relevant change in either direction, the losses first."""
+        reported = self.of_outcomes
+        found = [*filter(is_changed, (*reported.comparisons, *reported.overall))]
+        return sorted(found, key=lambda comparison: not is_worse(comparison))
+
 
 def loss_of(comparison: Comparison) -> float:
     """Return how much worse the mean is: negative for a gain, and 0 without a direction."""
@@ -146,6 +153,18 @@ def is_worse(comparison: Comparison) -> bool:
     """
     is_shown = comparison.verdict in (Verdict.WORSE, Verdict.UNTESTED, Verdict.INCOMPLETE)
     return is_shown and loss_of(comparison) > (comparison.smallest_effect or 0)
+
+
+def is_changed(comparison: Comparison) -> bool:
+    """Return whether a change is shown, and is relevant.
+
+    With a direction, it must be larger than the smallest effect. Without one, any size counts,
+    since such a result keeps no older reference against which small changes would add up.
+    """
+    is_shown = comparison.is_finding or comparison.verdict in (Verdict.UNTESTED, Verdict.INCOMPLETE)
+    has_direction = comparison.meaning.better != Direction.NEITHER
+    limit = (comparison.smallest_effect or 0) if has_direction else 0
+    return is_shown and abs(comparison.found.difference or 0.0) > limit
 
 
 def compare_versions(

@@ -21,7 +21,13 @@ from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.regression import OTHER_UNITS, Regression, defined, is_worse
+from quorumlab.sim_core.analysis.regression import (
+    OTHER_UNITS,
+    Regression,
+    defined,
+    is_changed,
+    is_worse,
+)
 from quorumlab.sim_core.analysis.survivors import LOST
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import FEW_ROWS, MARKS
@@ -67,9 +73,15 @@ def findings_of_changes(
         change.metric for change in (*found.comparisons, *found.overall) if change.is_finding
     )
     worse = {change.metric for change in (*found.comparisons, *found.overall) if is_worse(change)}
+    changed = {change.metric for change in found.changed}
     ranked = sorted(
         by_metric,
-        key=lambda metric: (metric not in worse, not shown[metric], found.place_of(metric)),
+        key=lambda metric: (
+            metric not in worse,
+            metric not in changed,
+            not shown[metric],
+            found.place_of(metric),
+        ),
     )
     statements = [
         statement
@@ -162,6 +174,7 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
         for verdict in (Verdict.WORSE, *MARKS, *UNSURE)
     }
     verdicts = [verdict for verdict in groups if verdict in MARKS and groups[verdict]]
+    verdicts.sort(key=lambda verdict: not any(map(is_changed, groups[verdict])))
     is_everywhere = sum(len(groups[verdict]) for verdict in verdicts) == len(moved)
     overall = [
         comparison
@@ -174,8 +187,12 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
         yield Statement(text, comparison.caution, lead, comparison.verdict, aside=_size(comparison))
     for verdict in verdicts:
         lead = f"{subject} is {verdict}"
-        (where, largest) = _largest(groups[verdict], n_points)
-        text = f"{lead} than {_then(largest)} {where}{_example(groups[verdict], largest)}"
+        # The count must be that of `Regression.worse`.
+        group = [*filter(is_worse, groups[verdict])] or groups[verdict]
+        (where, largest) = _largest(group, n_points)
+        text = f"{lead} than {_then(largest)} {where}{_example(group, largest)}"
+        if n_slight := len(groups[verdict]) - len(group):
+            text += f". At {n_slight:,} more, the loss is within the smallest effect"
         n_open = len(groups[Verdict.TOO_FEW])
         if n_open and verdict == verdicts[-1]:
             text += f". It is inconclusive at {n_open:,} more"
@@ -192,6 +209,21 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
                 text += f". At {n_small:,} more, the change is too small to matter"
         yield Statement(text, largest.caution)
         verdicts.append(verdict)
+
+
+def in_brief(regression: Regression) -> str:
+    """Return the leading change in a few words, such as `stock 50 → 30`, or "" if there is none."""
+    changed = regression.changed
+    if regression.lost and not any(map(is_worse, changed)):
+        return regression.lost[0]
+    if not changed:
+        return ""
+    alike = [each for each in changed if is_worse(each) == is_worse(changed[0])]
+    metrics = sorted({each.metric for each in alike}, key=regression.place_of)
+    _, largest = _largest([each for each in alike if each.metric == metrics[0]], len(alike))
+    was, now = _means(largest)
+    text = f"{largest.words or largest.metric} {was} → {now} {largest.meaning.unit}".rstrip()
+    return f"{text}, and {len(metrics) - 1} more" if metrics[1:] else text
 
 
 def _then(comparison: Comparison) -> str:
@@ -307,6 +339,7 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
 
 
 def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
+    worse = {comparison.metric for comparison in moved if is_worse(comparison)}
     rows = [
         Row(
             point_term(comparison.point),
@@ -315,7 +348,7 @@ def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
                 *_means(comparison),
                 comparison.amount,
                 _evidence(comparison),
-                _word(comparison),
+                _word(comparison, has_larger_loss=comparison.metric in worse),
             ],
             MARKS[comparison.verdict][1] if comparison.is_finding else "",
         )
@@ -328,8 +361,10 @@ def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
     return ReportTable("Changes", heads, rows, note, optional=("before", "p"))
 
 
-def _word(comparison: Comparison) -> str:
+def _word(comparison: Comparison, *, has_larger_loss: bool) -> str:
     word = "inconclusive" if comparison.verdict == Verdict.TOO_FEW else str(comparison.verdict)
+    if has_larger_loss and comparison.verdict == Verdict.WORSE and not is_worse(comparison):
+        word = "slightly worse"
     if comparison.verdict == Verdict.NO_DIFFERENCE:
         word = f"within ±{plain(comparison.smallest_effect)}"
     return f"{word} (caution)" if comparison.caution and comparison.is_finding else word

@@ -19,6 +19,7 @@ from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.of_changes import LEADING
 from quorumlab.sim_core.findings.point_words import PointWords
+from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.history.changes import Changes
 from quorumlab.tasks.report.figure_functions import Drawn
@@ -73,7 +74,7 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
         for when, own in (("before", before), ("now", now)):
             runs += [placed(r, label, when) for r in own if not paired or r.pairing in paired]
     try:
-        figure = _figure_of(metric, factors, len(places))
+        figure = _figure_of(metric, factors, len(places), Titles(changes.after))
         drawn = draw_tables(tables_of(figure, Source(runs)), project, "before and now", [".png"])
     except UserError as error:
         return Drawn(warnings=[f"The changes are not drawn: {error}"])
@@ -93,8 +94,10 @@ def _factors_of_grid(words: PointWords) -> list[Factor]:
     return factors
 
 
-def _figure_of(metric: str, factors: Sequence[Factor], n_points: int) -> Figure:
-    names = {axis: f.short_name for axis, f in zip(AXES, factors, strict=False)} or {WHERE: "point"}
+def _figure_of(metric: str, factors: Sequence[Factor], n_points: int, titles: Titles) -> Figure:
+    names = {
+        axis: titles.of_factor(f.name, f.short_name) for axis, f in zip(AXES, factors, strict=False)
+    } or {WHERE: "point"}
     axis, *panels = names
     fields = {"x": axis, "color": WHEN, "facet": panels, "titles": {**names, WHEN: "experiment"}}
     if n_points == 1:

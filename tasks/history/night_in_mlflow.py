@@ -1,7 +1,7 @@
 """Show the verdict on a scheduled experiment in its MLflow run.
 
-The verdict leads the run's description. If the experiment is worse, the run gets the status FAILED, since
-that is all that MLflow's list shows of a run by default. Accepting the experiment makes it FINISHED again.
+MLflow's first screen shows only a run's name and status, so the name says what is worse or has changed, and a
+worse experiment gets the status FAILED. Accepting it undoes both. The whole verdict leads the description.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.history.night_verdict import FIGURE, SPEED_FOLDER, Night, Status
-from quorumlab.tasks.mlflow.additions import lead_description
+from quorumlab.tasks.mlflow.additions import lead_description, rename_run
 from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.owner import KIND, owner_of
 
@@ -68,6 +68,7 @@ def _add_verdict(client: MlflowClient, run: Run, night: Night, folder: Path) -> 
         lines.append(f"[Figure of before and now](get-artifact?path={FIGURE}&run_uuid={run_id})")
     verdict = "\n\n".join([*lines, END])
     lead_description(client, run, verdict)
+    rename_run(client, run, night.title)
     if night.slower or night.speed:
         client.set_tag(run_id, "regression.slower", bool(night.slower))
         for file in sorted((folder / SPEED_FOLDER).glob("*")):

@@ -16,11 +16,12 @@ from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.system.folders.result_folder import VERDICT
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.messages import listed, shortened
 
 FILE = VERDICT
 FIGURE = "regression.png"
 MAX_OF_OLD_VERDICT = 3
+MAX_BRIEF = 80
 SPEED_FOLDER = "speed"
 """Subfolder for the benchmark and any slowdown profile, in the workspace and in MLflow."""
 MOST_REPLICATES = 1_000
@@ -28,9 +29,13 @@ MOST_REPLICATES = 1_000
 
 
 class Status(StrEnum):
-    """The result of a scheduled experiment's regression test."""
+    """The result of a scheduled experiment's regression test.
+
+    `CHANGED` means that a result has changed, and none is worse. For the references, it counts as `PASSED`.
+    """
 
     PASSED = "passed"
+    CHANGED = "changed"
     WORSE = "worse"
     ACCEPTED = "accepted"
 
@@ -90,11 +95,33 @@ class Night(BaseModel, frozen=True):
     caption: str = ""
     """The words below the figure of before and now, which is the file `regression.png`."""
 
+    brief: str = ""
+    """The leading change in a few words, with both numbers."""
+    is_unclear: bool = False
+    """Whether a result without a direction may have changed, but the replicates are too few to tell."""
+
+    @property
+    def is_green(self) -> bool:
+        """Whether nothing needs the user's attention."""
+        return self.outcome in (Status.PASSED, Status.ACCEPTED)
+
+    @property
+    def title(self) -> str:
+        """The name of the run in Prefect and MLflow. It begins with the verdict, since lists cut it short."""
+        if self.is_green:
+            return self.name
+        brief = (
+            f": {shortened(self.brief, MAX_BRIEF)}"
+            if self.brief and self.status != Status.ACCEPTED
+            else ""
+        )
+        return f"{self.outcome.capitalize()}{brief} ({self.name})"
+
     @property
     def outcome(self) -> str:
         """The status as text, with a qualifier if results are undecided or runs are slower."""
         words = str(self.status)
-        if self.undecided and self.status == Status.PASSED:
+        if (self.undecided or self.is_unclear) and self.status == Status.PASSED:
             words += ", but too few replicates to know"
         if self.slower:
             words += ", and slower"
@@ -114,7 +141,8 @@ class Night(BaseModel, frozen=True):
         """The verdict in sentences. The first one says why the experiment has its status."""
         said = list(self.answer or self.worse[:MAX_OF_OLD_VERDICT])
         reasons = self._reasons()
-        return [*said, *reasons] if self.worse else [*reasons, *said]
+        has_news = self.worse or self.brief or (self.is_unclear and not self.undecided)
+        return [*said, *reasons] if has_news else [*reasons, *said]
 
     @property
     def headline(self) -> str:
@@ -182,7 +210,7 @@ class Night(BaseModel, frozen=True):
         return "\n\n".join(filter(None, parts))
 
     def _reference_lines(self) -> tuple[str, ...]:
-        if self.status != Status.PASSED:
+        if self.status in (Status.WORSE, Status.ACCEPTED):
             return ()
         results: dict[str, list[str]] = {}
         for result in self.held:

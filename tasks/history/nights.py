@@ -30,6 +30,7 @@ from quorumlab.sim_core.analysis.results import collect_results, run_warnings
 from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.of_changes import in_brief
 from quorumlab.sim_core.findings.point_tables import with_factor_columns
 from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.terms import Titles
@@ -37,6 +38,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.metrics.meanings import Direction
 from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
@@ -136,7 +138,7 @@ def _verdict_fields(
     name = str(config.experiment.name)
     question = Question.of(config)
     held, deletion_notes = _references(good)
-    outcomes = last.outcomes if last.status == Status.PASSED else ()
+    outcomes = last.outcomes if last.status != Status.ACCEPTED else ()
     # The outcomes are chosen again for an accepted experiment, and for a verdict from an earlier
     # release, which stored no outcomes.
     if not outcomes:
@@ -145,7 +147,7 @@ def _verdict_fields(
     is_repeat = _run_identities(changes.before) == _run_identities(after)
     fields: dict[str, Any] = {"reference": last.name}
     fields["outcomes"] = _outcomes_to_keep(changes.regression.outcomes)
-    if last.status == Status.PASSED:
+    if last.status != Status.ACCEPTED:
         fields["speed_held"] = last.speed_held
     if is_repeat and not held:
         return fields
@@ -178,7 +180,16 @@ def _verdict_fields(
     words = PointWords.of(after)
     notes = [*map(words.in_text, notes), *fields.pop("notes")]
     return fields | {
-        "status": Status.WORSE if worse else Status.PASSED,
+        "status": Status.WORSE
+        if worse
+        else Status.CHANGED
+        if regression.changed
+        else Status.PASSED,
+        "brief": words.in_text(in_brief(regression)),
+        "is_unclear": any(
+            each.verdict == Verdict.TOO_FEW and each.meaning.better == Direction.NEITHER
+            for each in comparisons
+        ),
         "changes": () if is_repeat else _causes(changes, after),
         "worse": tuple(worse),
         "others": tuple(

@@ -83,6 +83,15 @@ def lead_description(client: MlflowClient, run: Run, lead: str) -> None:
     client.set_tag(run.info.run_id, key, hashes)
 
 
+def rename_run(client: MlflowClient, run: Run, name: str) -> None:
+    """Give a run another name, and record it as ours. A name that a user has given stays."""
+    current = run.data.tags.get(NAME)
+    if current != name and _hash("tag", NAME, current) in _recorded_hashes(run.data.tags):
+        hashes = " ".join(_hash("tag", NAME, each) for each in (current, name))
+        client.set_tag(run.info.run_id, f"{WRITTEN}name", hashes)
+        client.set_tag(run.info.run_id, NAME, name)
+
+
 @dataclass(frozen=True)
 class Additions:
     """The data that users have added to an MLflow run."""

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.compose import compose_experiment, compose_study
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.history.nights import judge_night
@@ -106,6 +106,41 @@ def test_reference_that_has_enough_replicates_is_not_to_be_extended():
         found.notes[0]
         == f"To know, set experiment.replicates={found.replicates_needed} in the study"
     )
+
+
+GRID = """
+def shop(size):
+    return {"wait": float(open("cost.txt").read().split()[size])}
+"""
+
+
+def nights_of_a_grid(direction, *values):
+    Path("model.py").write_text(GRID)
+    for number, waits in enumerate(values):
+        Path("cost.txt").write_text(waits)
+        sizes = ",".join(map(str, range(len(waits.split()))))
+        own = [f"experiment.name=n{number}", "experiment.replicates=2", f"parameters.size={sizes}"]
+        config, points = compose_study([*SETTINGS.split()[:-1], *direction, *own], multirun=True)
+        run_experiment(config, points)
+        with opened(Path("workspace")) as (workspace, ledger):
+            yield judge_night(workspace, ledger, "example", config)
+
+
+@pytest.mark.parametrize(("was", "now"), [("1.65", "6.75"), ("100", "101")])
+def test_night_whose_result_has_changed_says_so_once(was, now):
+    _, changed, same = nights_of_a_grid([], f"{was} 1", f"{now} 1", f"{now} 1")
+    assert (changed.status, changed.is_green) == ("changed", False)
+    assert changed.title == f"Changed: wait {was} → {now} (n1)"
+    assert f"from {was} to {now}" in changed.headline
+    assert (same.title, same.reference, same.is_green) == ("n2", "n1", True)
+
+
+def test_pages_and_file_count_the_same_worse_points():
+    _, worse = nights_of_a_grid(["metrics.wait=lower"], "100 " * 6, "101 102 103 110 120 130")
+    assert len(worse.worse) == 3
+    assert "worse than before at 3 of 6 points" in worse.headline
+    assert [row[-1] for row in worse.table.rows].count("worse") == 3
+    assert worse.title == "Worse: wait 100 → 130 (n1)"
 
 
 OUTBREAK = """

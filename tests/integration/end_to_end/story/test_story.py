@@ -4,6 +4,7 @@ With QUORUMLAB_SCREENSHOTS=1 it takes the tutorial's pictures.
 """
 
 import json
+import re
 import subprocess
 import time
 from dataclasses import replace
@@ -18,6 +19,7 @@ from playwright.sync_api import expect
 
 from tests.support.browser.dashboard_pages import Dashboard
 from tests.support.browser.prefect_pages import Form, artifacts_of, log_in, open_answer
+from tests.support.commands.inline import call
 from tests.support.commands.program import PATIENCE_SECONDS
 from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of
 from tests.support.services.workspace_services import ENDS
@@ -26,6 +28,14 @@ from tests.support.surface.services import lost_in_deployments, lost_in_flow_run
 pytestmark = pytest.mark.timeout(900)
 TUTORIAL = ROOT / "docs" / "tutorial" / "your-project.md"
 QUICK = ("orchestrator=none", "output.plots=false", "executor=inline", "check_seed=false")
+GREEN = "rgb(26, 127, 55)"
+TWO_NIGHTS = """
+from pathlib import Path
+from quorumlab.flows.study import study
+study("example")
+Path("data/growth.csv").write_text("season,rate\\nall,0.9\\n")
+study("example")
+"""
 
 
 def run(project, *argv):
@@ -87,28 +97,35 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     )
 
 
-def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
-    first_night(services)
+def test_schedule_names_the_changed_file_and_what_got_worse(project, services, page):
+    deployments = services.ask("POST", "deployments/filter", {}).json()
+    assert [each["name"] for each in deployments if each["schedules"]] == []
     data = project.folder / "data/growth.csv"
     original = data.read_bytes()
-    save(project, "data/growth.csv")
     try:
+        first_nights(services)
+        save(project, "data/growth.csv")
         flow_run = next_night(services)
     finally:
         data.write_bytes(original)
     state = flow_run["state"]
     assert state["type"] == "FAILED"
     assert "data/growth.csv changed" in state["message"]
-    page = services.ask("GET", "artifacts/regression/latest").json()["data"]
-    assert "is worse than before at" in page
-    assert "| point | quota | metric | before | now |" in page
+    verdict = services.ask("GET", "artifacts/regression/latest").json()["data"]
+    assert "is worse than before at" in verdict
+    assert "| point | quota | metric | before | now |" in verdict
     night = state["message"].split()[-1]
-    assert flow_run["name"] == night
+    assert flow_run["name"].endswith(f"({night})")
+    assert (
+        f"{night}: finished"
+        in call("status", flow_run["name"], "--workspace", str(project.workspace)).out
+    )
+    read_first_screens(services, page)
     report = (project.workspace / "experiments" / night / "report.html").read_text()
     assert report.index(f"{night}: worse") < report.index("<header>")
     client = MlflowClient(services.mlflow)
     group = client.get_experiment_by_name("example").experiment_id
-    (worse,) = client.search_runs([group], f"run_name = '{night}'")
+    (worse,) = client.search_runs([group], "tags.regression = 'worse'")
     assert worse.info.status == "FAILED"
     assert worse.data.tags["mlflow.note.content"].startswith("**Worse.** Since ")
     assert night in run(project, "accept", night)
@@ -120,7 +137,7 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
         }
         (accepted,) = mlflow.post("runs/search", json=question).json()["runs"]
     assert "data/growth.csv changed" in str(accepted["data"]["tags"])
-    assert accepted["info"]["status"] == "FINISHED"
+    assert (accepted["info"]["status"], accepted["info"]["run_name"]) == ("FINISHED", night)
     assert "Worse" not in client.get_run(worse.info.run_id).data.tags["mlflow.note.content"]
     assert lost_in_mlflow(MlflowClient(services.mlflow), "night") == []
     assert lost_in_flow_run(partial(services.ask, "POST"), flow_run["id"], "night") == []
@@ -150,8 +167,47 @@ def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, servi
         expect(page.get_by_role("row", name=row)).to_be_attached()
 
 
-def first_night(services):
-    """Give the study its reference. A call of the flow takes far less time than a worker's start."""
+def read_first_screens(services, page):
+    """Expect a laptop to show what is worse and what has changed, with both numbers, without scrolling."""
+
+    def expect_on_screen(within, pattern):
+        expect(within.get_by_text(re.compile(pattern)).first).to_be_in_viewport(ratio=0.99)
+
+    page.set_viewport_size({"width": 1280, "height": 800})
+    prefect = services.entries["Prefect"]["address"].removesuffix("/api")
+    log_in(page, prefect, ":".join(services.password))
+    client = MlflowClient(services.mlflow)
+    group = client.get_experiment_by_name("example").experiment_id
+    nights = {}
+    for word, verdict in (("Worse", "worse"), ("Changed", "better")):
+        (logged,) = client.search_runs([group], f"tags.regression = '{word.lower()}'")
+        night = logged.data.tags["quorumlab.experiment"]
+        title = rf"^{word}: (landed|stock) ([\d,.]+) → ([\d,.]+) t.* \({night}\)$"
+        metric, was, now = re.match(title, logged.info.run_name).groups()
+        assert (float(now.replace(",", "")) < float(was.replace(",", ""))) == (word == "Worse")
+        nights[word] = night, f"{metric} is {verdict} than .* from {was} to {now} t"
+        wanted = {"flow_runs": {"name": {"like_": f"{word}: "}}}
+        (flow_run,) = services.ask("POST", "flow_runs/filter", wanted).json()
+        page.goto(f"{prefect}/v2/runs/flow-run/{flow_run['id']}")
+        expect_on_screen(page, title)
+        page.goto(f"{services.link('MLflow')}#/experiments/{group}/runs/{logged.info.run_id}")
+        expect_on_screen(page, title)
+    dashboard = Dashboard(page, services.entries["dashboard"]["address"])
+    page.goto(dashboard.address)
+    expect_on_screen(page.get_by_test_id("stAlertContentError"), f"Worse.*{nights['Worse'][1]}")
+    expect_on_screen(
+        page.get_by_test_id("stAlertContentWarning"), f"Changed.*{nights['Changed'][1]}"
+    )
+    page.goto("about:blank")
+    for word, (night, sentence) in nights.items():
+        page.goto((services.program.workspace / "experiments" / night / "report.html").as_uri())
+        expect_on_screen(page, f"{night}: {word.lower()}")
+        expect_on_screen(page, sentence)
+        expect(page.locator("#night")).not_to_have_css("border-left-color", GREEN)
+
+
+def first_nights(services):
+    """Run a reference, and a night with faster growth. Calls take far less time than a worker's start."""
     project = services.program
     variables = project.environment | {
         "PREFECT_API_URL": services.entries["Prefect"]["address"],
@@ -159,18 +215,15 @@ def first_night(services):
         "QUORUMLAB_OVERRIDES": "output.plots=false validation=off executor=inline",
     }
     python = replace(project, command=project.command.with_name("python"), environment=variables)
-    run(python, "-c", "from quorumlab.flows.study import study; study('example')")
+    run(python, "-c", TWO_NIGHTS)
 
 
 def next_night(services):
-    """Move the nightly schedule to a moment from now, and return the flow run that it starts."""
+    """Add a schedule for a moment from now, and return the flow run that it starts."""
     deployment = services.ask("GET", "deployments/name/study/nightly-example").json()
-    (schedule,) = deployment["schedules"]
     path, now = f"deployments/{deployment['id']}", datetime.now(UTC)
     daily = {"interval": 86_400, "anchor_date": (now + timedelta(seconds=3)).isoformat()}
-    services.ask(
-        "PATCH", f"{path}/schedules/{schedule['id']}", {"schedule": daily}
-    ).raise_for_status()
+    services.ask("POST", f"{path}/schedules", [{"schedule": daily}]).raise_for_status()
     services.ask("POST", f"{path}/schedule", {"start_time": now.isoformat()}).raise_for_status()
     found = ended(
         services,
