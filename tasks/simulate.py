@@ -129,6 +129,7 @@ def simulate(
                 explores = method_of(session.config).traits.explores
                 may_give_up = not explores and stored.is_untouched
                 description = f"simulating {len(missing)} more runs" if executed else "simulating"
+                steps_before, steps_after = round_plan.steps_outside
                 with session.stage("simulate", round_plan.stage or description):
                     dispatcher.execute(
                         points,
@@ -136,7 +137,7 @@ def simulate(
                         EarlyFailure(points) if may_give_up else None,
                         first_runs,
                         checks_seed=SeedCheck.of(first.model).checks_seed and not is_seed_checked,
-                        steps_outside=round_plan.steps_outside,
+                        steps_outside=(steps_before + stored.finished_steps, steps_after),
                     )
                 is_seed_checked = True
                 executed.append(len(missing))
@@ -229,7 +230,7 @@ class _Dispatcher:
             early_failure: Ends the round early if its first runs all fail. None disables this.
             first_runs: Holds back the later replicates while they may be copies.
             checks_seed: Whether to repeat one run, to check that the seed determines the results.
-            steps_outside: The number of steps in the rounds before and after this round.
+            steps_outside: The number of steps that are finished already, and of those in later rounds.
         """
         session = self._session
         executor = self._executor

@@ -23,6 +23,8 @@ class StoredProgress:
     """The runs without a result."""
     resumed_steps: dict[str, int] = field(default_factory=dict)
     """The step from which each of the missing runs can resume, by run key."""
+    finished_steps: int = 0
+    """The steps of the runs that have a result."""
     has_checked_seed: bool = False
     is_untouched: bool = True
     """Whether no run has begun or ended."""
@@ -45,6 +47,7 @@ def announce_round(session: Session, plan: Plan) -> StoredProgress:
             unfinished = [row for row in rows if not row.has_result]
             progress.resumed_steps |= kept_steps(ledger, unfinished, session.checkpoints)
     progress.missing = plan.runs.without(finished)
+    progress.finished_steps = sum(finished.values())
     session.telemetry.planned(plan.n_in_all or len(plan.runs))
     session.listener.planned(plan, finished | progress.resumed_steps)
     return progress
