@@ -57,7 +57,7 @@ def _finite_rows(rows: pd.DataFrame) -> pd.DataFrame:
         return rows
     rows = rows.copy()
     for columns in (list(mark) for mark in MARKS if mark[0] in rows):
-        is_beyond = is_infinite(rows[columns]).any(axis=1)
+        is_beyond = np.asarray(is_infinite(rows[columns]).any(axis=1))
         rows.loc[is_beyond, columns] = np.nan
         if "missing" in rows:
             rows.loc[is_beyond, "missing"] = rows.loc[is_beyond, "missing"].clip(lower=1)

@@ -52,7 +52,7 @@ def start(point, seed):
     is_extinct = point["dose"] == 1 or rng.random() < 0.2
     is_repaired = random.Random(f"repair {{seed}} {{level:.6f}}").random() > point["dose"] % 3 / 4
     return rng, level * luck, {{
-        "repair": 40 / level + 3 * luck if is_repaired else float("inf"),
+        "repair": 40 / level + level * luck**2 / 5 if is_repaired else float("inf"),
         "cost": level * luck + rng.random() + (level if rng.random() < 0.1 else 0),
         "gain": level - 18 + rng.gauss(0, 2),
         "cases": 0.0 if is_extinct else luck * rng.uniform(1, 2) * level * 7 ** point["dose"] / 9,
