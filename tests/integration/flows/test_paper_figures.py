@@ -4,6 +4,7 @@ The model has no noise in its means: the wait is `6 * rate / doctors` plus -1, 0
 """
 
 import base64
+import html
 import json
 import re
 import sys
@@ -27,6 +28,7 @@ from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.findings.plotting.files import contents_of
 from quorumlab.sim_core.findings.plotting.named_steps import mark_named_steps, move_off_marks
 from quorumlab.sim_core.findings.plotting.read_marks import own_marks, tables_in
+from quorumlab.sim_core.text.math_titles import as_plain
 from tests.support.commands.inline import call
 from tests.support.commands.projects import shared_project, write
 
@@ -114,8 +116,16 @@ def _project(tmp_path_factory):
 
 
 def words_in(svg):
-    texts = ElementTree.parse(svg).iter("{http://www.w3.org/2000/svg}text")
-    return without_spaces("|".join("".join(text.itertext()) for text in texts))
+    """A figure with a formula has outlines, and each of its strings in a comment."""
+    parser = ElementTree.XMLParser(target=ElementTree.TreeBuilder(insert_comments=True))
+    texts = [
+        as_plain(html.unescape(each.text))
+        if each.tag is ElementTree.Comment
+        else "".join(each.itertext())
+        for each in ElementTree.parse(svg, parser).iter()
+        if each.tag in (ElementTree.Comment, "{http://www.w3.org/2000/svg}text")
+    ]
+    return without_spaces("|".join(texts))
 
 
 def without_spaces(words):
