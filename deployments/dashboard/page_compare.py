@@ -9,7 +9,9 @@ from quorumlab.dashboard.components import choose_experiment, query, show_unknow
 from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.dashboard.reports import show_page
 from quorumlab.flows.cli.commands.compare import compare_experiments
+from quorumlab.flows.cli.commands.compare_against import compare_against, have_same_points
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.run_queries import count_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
@@ -82,19 +84,27 @@ def own_report(ledger: Ledger, name: str) -> str:
 def compare(ledger: Ledger, names: tuple[str, ...], baseline: str | None, metric: str = "") -> str:
     """Return a page that ranks the points of experiments, and compares them with a baseline.
 
+    Two experiments with the same points are compared point by point, unless a baseline is given.
+
     Raises:
         UserError: there are too many runs.
     """
     _expect_few_runs(ledger, names)
     with TemporaryFolder() as folder:
         page = folder / "comparison.html"
-        compare_experiments(
-            ledger,
-            names,
-            Console(quiet=True),
-            baseline=baseline,
-            metrics=[metric] if metric else (),
-            html_file=page,
-            across_versions=True,  # the page then says what differs
-        )
+        console = Console(quiet=True)
+        metrics = [metric] if metric else []
+        if len(names) == 2 and not baseline and have_same_points(ledger, *names):
+            old, new = sorted(names, key=lambda name: find_experiment(ledger, name).created_at)
+            compare_against(ledger, old, new, console, metrics=metrics, html_file=page)
+        else:
+            compare_experiments(
+                ledger,
+                names,
+                console,
+                baseline=baseline,
+                metrics=metrics,
+                html_file=page,
+                across_versions=True,  # the page then says what differs
+            )
         return page.read_text("utf-8")

@@ -17,6 +17,7 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.point_tables import with_factor_columns
 from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
 from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
@@ -145,7 +146,7 @@ def _tables(findings: Findings, records: Sequence[RunRecord]) -> Iterator[str]:
         cells = [Row(row["point"], [row[head] for head in heads[1:]]) for row in rows]
         title = f"Points compared with {words.words(comparison.baseline)}"
         tables.append(with_factor_columns(ReportTable(title, heads, cells), words))
-    for table in tables:
+    for table in map(Titles(records).with_titles, tables):
         shown = table.turned() if table.columns_are and len(table.rows) <= MAX_COLUMNS else table
         yield f"### {for_markdown(table.title)}"
         yield markdown_table(shown.heads, ([row.name, *row.cells] for row in shown.rows[:MAX_ROWS]))

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.dashboard import page_compare
 from quorumlab.flows.config.compose import compose_experiment, compose_study
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.ledger.access import opened
@@ -126,7 +127,7 @@ def nights_of_a_grid(direction, *values):
             yield judge_night(workspace, ledger, "example", config)
 
 
-@pytest.mark.parametrize(("was", "now"), [("1.65", "6.75"), ("100", "101")])
+@pytest.mark.parametrize(("was", "now"), [("1.65", "6.75"), ("100.0", "101.0")])
 def test_night_whose_result_has_changed_says_so_once(was, now):
     _, changed, same = nights_of_a_grid([], f"{was} 1", f"{now} 1", f"{now} 1")
     assert (changed.status, changed.is_green) == ("changed", False)
@@ -141,6 +142,8 @@ def test_pages_and_file_count_the_same_worse_points():
     assert "worse than before at 3 of 6 points" in worse.headline
     assert [row[-1] for row in worse.table.rows].count("worse") == 3
     assert worse.title == "Worse: wait 100 → 130 (n1)"
+    with opened(Path("workspace")) as (_, ledger):
+        assert "at 3 of 6 points" in page_compare.compare(ledger, ("n1", "n0"), None)
 
 
 OUTBREAK = """
