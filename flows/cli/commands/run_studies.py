@@ -85,7 +85,12 @@ def run_studies(
 def _checked(config: ExperimentConfig, points: Sequence[Point], *, dry_run: bool) -> NamedPlan:
     """Make the checks that precede a study's runs."""
     with accepting_snapshot() if dry_run or is_for_slurm(config) else nullcontext():
-        return prepare(config, points, may_ask=not dry_run)
+        named = prepare(config, points, may_ask=not dry_run)
+    if is_for_slurm(config):
+        from quorumlab.flows.slurm.submit import command_for
+
+        command_for(named.config, named.plan)  # checks the options for sbatch
+    return named
 
 
 def _expect_side_by_side(checked: Mapping[str, NamedPlan]) -> None:

@@ -49,6 +49,7 @@ STUDIES = {
     "heavy": CART + "parameters: {mass: 4}\nexperiment: {name: heavy}",
     "failing": CART + "points: {a: [parameters.mass=1], b: [parameters.mass=0]}",
     "misspelt": CART + "parameters: {mas: 2}",
+    "queued": CART + "defaults: [{override /executor: slurm}]\nexecutor: {sbatch: --array=1-9}",
     "undrawable": CART + "figures: {f: {x: mass, y: speed, color: weight}}",
 }
 
@@ -133,6 +134,13 @@ def test_name_that_a_later_study_cannot_have_is_refused_first(tmp_path):
     assert run("heavy", tmp_path, "experiment.seed=5").code == 0
     assert run("light,heavy", tmp_path).code == 2
     assert [folder.name for folder in tmp_path.glob("experiments/*")] == ["heavy"]
+
+
+def test_options_of_a_later_job_are_checked_first(tmp_path):
+    words = [word for word in SETTINGS if not word.startswith("executor=")]
+    done = call("run", "-m", "+study=light,queued", f"workspace={tmp_path}", *words)
+    assert (done.code, "Leave out --array" in done.err) == (2, True), done
+    assert not list(tmp_path.glob("experiments/*"))
 
 
 def test_dry_run_estimates_each_study(tmp_path):
