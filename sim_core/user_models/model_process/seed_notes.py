@@ -9,14 +9,18 @@ Otherwise it has no effect, since the global generators are seeded again after t
 
 A call in a function of Numba cannot be seen. The site `NUMBA` has the last states of its generators instead,
 which are the same in all replicates if a fixed seed has decided them.
+
+A process that the run forks, such as a worker of `multiprocessing.Pool`, sends its notes through a pipe.
 """
 
 from __future__ import annotations
 
+import json
+import os
 import sys
 import zlib
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from .generators import GENERATORS, is_loaded, state_of
@@ -27,6 +31,8 @@ CALLED_FROM = " < "
 NUMBA = "a function of Numba"
 MAX_SITES = 100
 MAX_SEEDS = 4
+PIPE_BYTES = 2**20
+"""At least what a pipe holds."""
 MAX_SHOWN = 40
 """A seed with more characters is noted as a hash."""
 
@@ -38,6 +44,36 @@ class SeedNotes:
         self.seeds: Values = {}
         self._pending: dict[str, tuple[list[str], Any]] | None = None
         """During an import, the last call that has seeded each global generator."""
+        self._process = 0
+        """The id of the process that has started the run."""
+        self._pipe: tuple[int, int] | None = None
+
+    def start(self) -> None:
+        """Begin a run in this process."""
+        if not self._process and hasattr(os, "register_at_fork"):
+            os.register_at_fork(before=self._open_pipe)
+        for descriptor in self._pipe or ():
+            os.close(descriptor)
+        self.seeds = {}
+        self._process = os.getpid()
+        self._pipe = None
+
+    def _open_pipe(self) -> None:
+        if self._pipe is None and os.getpid() == self._process:
+            self._pipe = os.pipe()
+            for descriptor in self._pipe:
+                os.set_blocking(descriptor, False)
+
+    def add_those_of_forks(self) -> None:
+        """Add what the run's forks have noted, in an order that does not depend on their speed."""
+        if self._pipe is None or os.getpid() != self._process:
+            return
+        try:
+            lines = os.read(self._pipe[0], PIPE_BYTES).splitlines()
+        except BlockingIOError:  # they have noted nothing
+            return
+        for line in sorted(lines):
+            self._add(*json.loads(line))
 
     def note(self, name: str, lines: list[str], seed: Any) -> None:
         """Note a call of the function `name`, before it takes effect."""
@@ -91,6 +127,9 @@ class SeedNotes:
             seed = text if len(text) <= MAX_SHOWN else f"{hashed(text):x}"
         if seed not in seeds:
             seeds.append(seed)
+            if self._pipe is not None and os.getpid() != self._process:
+                with suppress(BlockingIOError):  # the pipe is full, so there are enough notes
+                    os.write(self._pipe[1], json.dumps([lines, seed]).encode() + b"\n")
 
 
 NOTES = SeedNotes()
@@ -98,6 +137,7 @@ NOTES = SeedNotes()
 
 def saved_calls() -> Values:
     """Return what a checkpoint needs to know of the calls so far."""
+    NOTES.add_those_of_forks()
     return {"seeds": NOTES.seeds, "n_unseeded": seed_calls().n_unseeded}
 
 

@@ -59,7 +59,7 @@ def test_sentence_with_a_caution_stays():
 
 
 def test_what_only_costs_time_is_no_warning():
-    doubts = Doubt("warm-up-not-shared", "It takes longer"), Doubt("no-seed", "It may be wrong")
+    doubts = Doubt("warm-up-not-shared", "It takes longer"), Doubt("misfit", "It may be wrong")
     lines = lines_of(replace(findings_of(shop), warnings=doubts))
     assert {"note: It takes longer", "warning: It may be wrong"} <= {*lines}
 

@@ -113,7 +113,7 @@ class Seeds:
         self._shared_states = {}
         self._mesa_random = None
         self._is_given = request.get("is_seed_given", False)
-        NOTES.seeds = {}
+        NOTES.start()
         self.calls.start(self._seed, request.get("handed_seeds", ()), request.get("kept_seeds"))
         self._seed_globals()
 
@@ -135,6 +135,7 @@ class Seeds:
         if self._is_shared and self._is_given:
             self._expect_no_twins()
         NOTES.note_numba()
+        NOTES.add_those_of_forks()
         return {
             "mesa_seed": self.of_mesa,
             "own_seeds": NOTES.seeds,

@@ -85,6 +85,22 @@ def test_refusal_comes_before_the_runs_and_leaves_nothing():
     assert not list(Path("workspace").glob("experiments/*"))
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="needs forks")
+def test_seed_in_a_pool_of_the_model_is_refused_and_varied():
+    source = """
+        import multiprocessing, random
+        def one(number):
+            return random.Random(number).random()
+        def simulate(seed=0):
+            with multiprocessing.get_context("fork").Pool(2) as pool:
+                return {"x": sum(pool.map(one, [41, 42])), "noise": seed}
+    """
+    write({"m.py": source})
+    assert f"{REFUSAL} m.py:4" in attempt(*MODEL).err
+    expected = [sum(random.Random(varied(n, seed)).random() for n in (41, 42)) for seed in SEEDS]
+    assert ran(*MODEL, "fixed_seeds=vary").values("x") == expected
+
+
 def test_late_seed_stops_the_runs_and_is_never_reported():
     write({"m.py": LATE})
     words = (*MODEL, "experiment.replicates=200")
