@@ -130,6 +130,12 @@ class ExternalProvenance(Provenance):
         """Return whether settings have the current stamp."""
         return has_current_stamp(config)
 
+    def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
+        """Return a reason if only the guesses have changed, as when a trial at another point shows more."""
+        if keys == {"guesses"}:
+            return f"the model's runs now end or are read in another way than those of {experiment}"
+        return None
+
     def how_it_runs(self, config: Stored) -> Sequence[Note]:
         """Return the binding in words."""
         return binding_notes(config)

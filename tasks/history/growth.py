@@ -38,6 +38,7 @@ from quorumlab.sim_core.ledger.tables import RUNS, Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.methods.choice import continuation_of, method_of, planner_of
 from quorumlab.sim_core.methods.history import Round
+from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.draws import DRAWN
@@ -271,6 +272,7 @@ def _lost_points(
             keys |= {
                 key for key in parts | current_parts if parts.get(key) != current_parts.get(key)
             }
+    keys -= set(PointNames.of(load_model(before.model)).derived_keys)  # no user can set them
     if keys == {"steps"}:
         conflicts.append(
             "this model's runs cannot get more steps, because the model takes the number of steps "

@@ -131,17 +131,17 @@ def test_a_state_counts_zero_before_it_appears_and_in_runs_without_it():
     assert results.runs["people.health.ill"].max() > 0
 
 
-def test_an_experiment_without_counts_keeps_its_runs_and_a_new_one_counts(monkeypatch):
+def test_an_experiment_starts_over_if_a_later_trial_finds_states_to_count(monkeypatch):
     village = ("--model", "village.py:Village", "simulation.steps=30")
-    with monkeypatch.context() as earlier_release:
-        earlier_release.setattr(states, "_has_states", lambda *_: False)
-        old = ran(*village, "check_seed=false", name="old")
-    assert ran(*village, "check_seed=false", name="old").keys == old.keys
+    with monkeypatch.context() as first_trial:
+        first_trial.setattr(states, "_has_states", lambda *_: False)
+        old = ran(*village, "check_seed=false", name="village")
+    new = ran(*village, name="village")
+    (note,) = new.warnings
+    assert "read in another way than those of village, so the experiment starts over" in note
     assert call("replay", old.keys[0]).code == 0
-    new = ran(*village, name="new")
-    assert new.warnings == []
     assert set(new.keys).isdisjoint(old.keys)
     assert new.values("role.mean") == old.values("role.mean")
-    answer = answer_of("new")
+    answer = answer_of("village")
     assert "the peak of role.TELLING" in answer
     assert "role.mean" not in answer
