@@ -53,7 +53,6 @@ from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
 from quorumlab.tasks.execution.followers import Followers
-from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
@@ -145,8 +144,6 @@ def simulate(
             if is_once:
                 session.note(RUNS_ONCE)
                 session.telemetry.planned(len(round_plan.labels))
-        if dispatcher is not None and (summary := dispatcher.fork_sharing.summary()):
-            session.note(summary)
         if delivery.record.pending_runs():
             session.listener.stage("delivering outputs")
             deliver_pending(session.ledger, session.name, delivery)
@@ -190,7 +187,6 @@ class _Dispatcher:
     ) -> None:
         self._needs = needs
         self._isolation = IsolationCost(session.note)
-        self.fork_sharing = ForkSharing()
         self._delivery = delivery
         self._files = RunFiles(session.workspace.folder)
         self._session = session
@@ -266,7 +262,6 @@ class _Dispatcher:
                 self._isolation,
                 self._failures,
             )
-            context.fork_sharing = self.fork_sharing
             context.warm_ups = warm_ups
             context.followers = followers
             total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)

@@ -17,7 +17,7 @@ further_seeds: null # other parameters that each get a seed; null: those with a 
 fixed_seeds: null # vary or keep a seed that the model fixes; [land.py:7] keeps only that one; null: refuse it
 stop_when: null # done, not running or never; null: not running; without simulation.steps, also a flag such as done
 check_seed: true # check the results by repeating one run with a plain script
-isolation: null # fork, shared, reimport, process or none; null: the fastest that is safe
+isolation: null # fork, reimport, process or none; null: the fastest that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true
 inputs: [] # further files or patterns that results depend on
 ignore: [] # files that results do not depend on, as in .gitignore

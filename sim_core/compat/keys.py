@@ -53,17 +53,23 @@ NOT_IN_CONF = (*RENAMED, *REMOVED, "optimise.direction", "optimise.choices", "ex
 DIRECTIONS = {"maximise": "higher", "minimise": "lower"}
 
 
-def upgrade_settings(stored: Mapping[str, Any]) -> Values:
+def upgrade_settings(stored: Mapping[str, Any], model: str = FIRST_MODEL) -> Values:
     """Return the stored settings of any release with today's keys.
 
-    Of a search for several metrics, the first one remains.
+    Of a search for several metrics, the first one remains. `model` is that of the experiment, because
+    other models may have a setting `isolation` of their own.
 
     >>> upgrade_settings({"cost": {"missed": 3, "blocked": None}, "experiment": {"fork": True}})
     {'experiment': {}, 'comparison': {'cost': {'missed': 3}}}
     >>> upgrade_settings({"traffic": {"kind": "table", "columns": None}})
     {'traffic': {'kind': 'table', 'columns': {}}}
+    >>> [upgrade_settings({"isolation": "shared"}, model) for model in ("external", "hospital")]
+    [{'isolation': None}, {'isolation': 'shared'}]
     """
-    return _upgraded(stored)[0]
+    values = _upgraded(stored)[0]
+    if model == "external" and values.get("isolation") == "shared":  # run keys never had it
+        values["isolation"] = None
+    return values
 
 
 def translate_settings(given: Mapping[str, Any]) -> Values:

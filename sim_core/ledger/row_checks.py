@@ -95,8 +95,11 @@ def checked_experiment(row: Mapping[str, Any]) -> Experiment:
     except ValidationError as error:
         name = row["name"] if isinstance(row["name"], str) else ""
         raise _first_error(f"experiment {shown(name)}", error) from error
-    config = upgrade_settings({"model": FIRST_MODEL, **row["config"]})
-    points = [point | {"settings": upgrade_settings(point["settings"])} for point in row["points"]]
+    model = row["config"].get("model", FIRST_MODEL)
+    config = upgrade_settings({"model": model, **row["config"]}, model)
+    points = [
+        point | {"settings": upgrade_settings(point["settings"], model)} for point in row["points"]
+    ]
     return Experiment(**{**row, "config": config, "points": points})
 
 

@@ -124,5 +124,3 @@ class ExecutionOptions:
     is_repeat: bool = False
     """Whether the run only checks a saved warm-up. If it has changed a file of the user's all the same,
     its details have a warning with the code `WRITTEN_AGAIN` of `model_interface/warm_ups.py`."""
-    sharing: str = ""
-    """Internal: "shared" or "alone" for a run of `runs/shared_forks.py`."""

@@ -11,8 +11,7 @@ benefits from two optimizations, neither of which changes a result:
   segments up to step 200 are kept (`SharedSteps`). The other run gets copies of them, and resumes
   from their checkpoint. The copies get new hashes, because each chain starts from its own run key.
 
-A user's model passes its prefix on through the ledger instead: see `warm_ups.py`. If its runs are
-short, they may use one fork in turn: see `shared_forks.py`.
+A user's model passes its prefix on through the ledger instead: see `warm_ups.py`.
 The driver's side of a batch is `tasks/execution/simulate_batch.py`.
 """
 
@@ -21,7 +20,7 @@ from __future__ import annotations
 import time
 import traceback
 from collections import deque
-from collections.abc import Callable, Generator, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
@@ -39,7 +38,6 @@ from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.run_files import FilePart, parts_of
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.series_chain import Span, series_blocks
-from quorumlab.sim_core.runs.shared_forks import may_share, simulate_sharing
 from quorumlab.sim_core.runs.simulate import (
     Resources,
     RunSpec,
@@ -111,12 +109,6 @@ def simulate_jobs(
     jobs = [(spec.resolved(), checkpoint) for spec, checkpoint in jobs]
     shared = SharedSteps([spec for spec, checkpoint in jobs if checkpoint is None])
     advance = partial(_advance, shared=shared, watch=watch, open_remote=open_remote, clock=clock)
-    sharers = [spec for spec, checkpoint in jobs if may_share(spec, checkpoint)]
-    if len(sharers) > 1:
-        yield from simulate_sharing(
-            sharers, lambda spec, sharing: advance([(spec, None)], sharing=sharing), watch.take
-        )
-        jobs = [job for job in jobs if not may_share(*job)]
     batches = deque(_batches(jobs))
     while batches:
         batches[0] = [job for job in batches[0] if watch.take(job[0].run_key)]
@@ -147,7 +139,7 @@ def _upcoming(batches: Iterable[Sequence[Job]]) -> Iterator[tuple[ModelSettings,
 
 def _advance(
     batch: Sequence[Job], shared: SharedSteps, watch: Watch, **options: Any
-) -> Generator[Segment | RunError | FilePart]:
+) -> Iterator[Segment | RunError | FilePart]:
     """Yield the segments of a batch. If the batch fails, retry its runs one by one."""
     newest_checkpoints = {spec.run_key: checkpoint for spec, checkpoint in batch}
     specs, checkpoints = zip(*batch, strict=True)

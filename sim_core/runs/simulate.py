@@ -83,8 +83,6 @@ class RunSpec:
     """Values of uncertain inputs. They are kept apart until the run starts, so runs share `config`."""
     is_repeat: bool = False
     """See `ExecutionOptions.is_repeat`."""
-    may_share_fork: bool = False
-    """Whether the worker should try `shared_forks`."""
 
     def resolved(self) -> RunSpec:
         """Return the run with its drawn values among its settings."""
@@ -109,16 +107,6 @@ class RunSpec:
 
 
 @dataclass(frozen=True)
-class SharingReport:
-    """A worker's report on a group of runs that were meant to share a fork."""
-
-    n_runs: int = 0
-    """The number of runs that are stored from the shared fork."""
-    obstacle: str | None = None
-    """Why no further runs may share a fork. See `SharedForks.obstacle_to_sharing`."""
-
-
-@dataclass(frozen=True)
 class Resources:
     """Resource usage of a segment. It is not hashed."""
 
@@ -130,7 +118,6 @@ class Resources:
     isolation_seconds: float = 0.0
     repeated_imports: tuple[float, str] = (0.0, "")
     """See `Progress.repeated_imports`."""
-    sharing: SharingReport | None = None
 
 
 @dataclass(frozen=True)
@@ -195,7 +182,6 @@ def simulate_replicates(
     clock: Callable[[], float] = time.monotonic,
     resident: Callable[[], float] = resident_mb,
     start: Callable[..., Simulation] | None = None,
-    sharing: str = "",
 ) -> Iterator[Segment]:
     """Yield the segments of runs that start at step 0 or from checkpoints of the same step.
 
@@ -211,7 +197,6 @@ def simulate_replicates(
         clock: Returns the time in seconds, for the time limit and the resource usage.
         resident: Returns the resident memory of the process, for the memory limit.
         start: Replaces `Model.start`.
-        sharing: Passed on in the `ExecutionOptions`.
 
     Raises:
         UserError: the settings cannot be simulated, for example because a data file is missing.
@@ -246,7 +231,6 @@ def simulate_replicates(
         spec.times_checkpoints,
         is_checked=spec.is_checked,
         is_repeat=spec.is_repeat,
-        sharing=sharing,
     )
     began = time.monotonic()
     simulation = (start or spec.model.start)(spec.config, replicates, options)

@@ -115,11 +115,7 @@ def _freeze(
     if (earlier := EARLIER.get()) is not None:
         draft = earlier.version(source, draft)
     loaded = LoadedModel(source, draft, store)
-    is_forked = parts_of(source.program) is not None and source.isolation in (
-        None,
-        "fork",
-        "shared",
-    )
+    is_forked = parts_of(source.program) is not None and source.isolation in (None, "fork")
     loaded.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
     libraries = described(loaded)["libraries"] | executable_of(source)
     program = name_of(source.program)

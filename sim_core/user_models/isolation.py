@@ -4,8 +4,7 @@ No run may see what an earlier one has left in global variables. A new interpret
 that, but imports the model again, which takes seconds with Mesa. There are two quicker ways:
 
 - `fork`, the default on Linux. A fork of the imported model is as clean as a new interpreter. But it loses
-  the threads of its parent, and shares its sockets and locks. With the setting `shared`, short runs
-  use one fork in turn (`runs/shared_forks.py`), and all else is as by default.
+  the threads of its parent, and shares its sockets and locks.
 - `reimport`, the default on Windows and macOS. The known libraries stay loaded, and all other modules
   are imported again (`model_process/reimport.py`). That process starts new interpreters by itself if the
   model has loaded other compiled code.
@@ -35,11 +34,6 @@ from collections.abc import Callable
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.system.machine.operating_system import can_fork
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request
-
-
-def forced_by(setting: str | None) -> str | None:
-    """Return the isolation that a setting forces on every request, or None if quorumlab chooses."""
-    return None if setting == "shared" else setting
 
 
 def uses_forks(setting: str | None) -> bool:

@@ -37,7 +37,7 @@ from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONM
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.editing import EditedFiles
-from quorumlab.sim_core.user_models.isolation import Isolation, forced_by
+from quorumlab.sim_core.user_models.isolation import Isolation
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.user_models.model_process.programs import parts_of
@@ -49,7 +49,6 @@ from quorumlab.sim_core.user_models.process import ModelProcess
 from quorumlab.sim_core.user_models.read_variables import record_of
 from quorumlab.sim_core.user_models.secret_values import Secrets, is_secret
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
-from quorumlab.sim_core.user_models.shared_fork import SharedFork
 from quorumlab.sim_core.user_models.shared_libraries import (
     ACCEPTED,
     SOCKET,
@@ -109,10 +108,9 @@ class LoadedModel:
         """What the last process has said about the model."""
         self.isolation = Isolation(settings.isolation)
         self.last_isolation = ""
-        self.shared_fork = SharedFork()
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
         """Settings of earlier releases with their bindings; see `with_binding`."""
-        self._isolation = self._setting = forced_by(settings.isolation)
+        self._isolation = self._setting = settings.isolation
         self._edited: dict[tuple[Any, ...], EditedFiles] = {}
         self._signatures: dict[tuple[Any, ...], dict[str, Any]] = {}
         self._for_import: dict[str, bytes] = {}
@@ -180,7 +178,6 @@ class LoadedModel:
         self, request: Request, poll: Callable[[], None], max_mb: float | None
     ) -> Generator[Response]:
         process = self.process()
-        self.shared_fork.expect(request, process)
         self.is_clean = False
         self.checkout.edit(request.get("edits", {}))
         if request.get("saves") or request.get("resume"):
@@ -192,15 +189,11 @@ class LoadedModel:
         process = self.answering
         is_python = request["binding"]["kind"] not in ("command", "program")
         is_shared = self.last_isolation == "reimport"
-        # After a crash in a shared fork, the engine tries the run again.
-        is_chosen = request["isolation"] or "sharing" in request
-        is_default_fork = is_python and not is_chosen and self.last_isolation == "fork"
+        is_default_fork = is_python and not request["isolation"] and self.last_isolation == "fork"
         is_second_try = self.isolation.begin_request()
         try:
             with closing(responses):
-                for response in responses:
-                    self.shared_fork.note(response)
-                    yield response
+                yield from responses
         except ModelFailed:
             if process.has_crashed and is_second_try:
                 self.isolation.take_back()

@@ -48,7 +48,6 @@ from quorumlab.sim_core.model_interface.lengths import OPEN, STEPS, tied_paramet
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
-from quorumlab.sim_core.model_interface.shared_forks import SharedForks
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
@@ -129,7 +128,6 @@ class External(
     PointNames,
     Placement,
     SeedCheck,
-    SharedForks,
     Rehearsing,
     Hashing,
     OwnLength,
@@ -344,20 +342,6 @@ class External(
         except ConfigurationError as error:
             raise ModelFailed(str(error)) from error
         return run
-
-    def wants_sharing(self, settings: ExternalSettings) -> bool:
-        """Return whether the user has asked for shared forks."""
-        return settings.isolation == "shared"
-
-    def obstacle_to_sharing(self, settings: ExternalSettings) -> str | None:
-        """Return why runs cannot share a fork, or None if they can."""
-        if settings.binding is None or not settings.binding.is_python:
-            return "the model is another program"
-        loaded = loaded_model_of(settings)
-        process = loaded.process()
-        if not loaded.isolation.gives_forks(process.description):
-            return "runs get no forks here"
-        return loaded.shared_fork.obstacle(process)
 
     def rehearsal_notes(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]

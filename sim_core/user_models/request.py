@@ -29,7 +29,6 @@ from quorumlab.sim_core.user_models.binding import FURTHER_PLACES, Binding
 from quorumlab.sim_core.user_models.editing import value_at
 from quorumlab.sim_core.user_models.fixed_seeds import chosen_seeds, kept_places, with_chosen_seeds
 from quorumlab.sim_core.user_models.intervention import STEP, values_of
-from quorumlab.sim_core.user_models.isolation import forced_by
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
@@ -144,7 +143,7 @@ def prepared_request(
         "steps": steps_to_request(settings, binding),
         "is_open": settings.simulation.steps == OPEN,
         "collect": vars(settings.collect),
-        "isolation": forced_by(settings.isolation),
+        "isolation": settings.isolation,
         "saves": False,
         "checkpoint_every": None,
         "resume": None,

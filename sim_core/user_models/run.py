@@ -115,8 +115,6 @@ class ExternalRun(SeparateProcess):
         """
         self._loaded = loaded or loaded_model_of(settings)
         self._loaded.process()
-        if options.sharing != "shared":  # here, its end does not count as this run's time
-            self._loaded.shared_fork.end()
         settings = with_binding(settings, self._loaded)
         self._settings = settings
         self._replicate = replicate
@@ -421,10 +419,7 @@ class ExternalRun(SeparateProcess):
         options = self._options
         by_default = PROGRAM_EVERY if self._binding.kind == "program" else None
         every = by_default if options.times_checkpoints else options.checkpoint_every
-        request = prepared_request(self._settings, self._replicate, self._loaded)
-        if options.sharing:
-            request["sharing"] = options.sharing
-        return request | {
+        return prepared_request(self._settings, self._replicate, self._loaded) | {
             "checkpoint_every": every if saves else None,
             "saves": saves,
             "resume": resume,

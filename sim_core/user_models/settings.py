@@ -49,6 +49,15 @@ def _as_fixed_seeds(given: object) -> object:
     return given
 
 
+def _not_shared(isolation: object) -> object:
+    if isolation == "shared":
+        raise ValueError(
+            "shared was removed, because it could give wrong numbers. Leave the setting out to "
+            "get the default, which is fork on Linux, and reimport on Windows and macOS"
+        )
+    return isolation
+
+
 def _naming_an_attribute(stop_when: str | None) -> str | None:
     if stop_when is not None and not re.match(STOP_WHEN, stop_when):
         raise ValueError(
@@ -187,12 +196,13 @@ class ExternalSettings(ModelSettings):
     check_seed: bool = True
     """Whether quorumlab checks the numbers of one run by repeating that run with a plain script."""
     collect: CollectSection = CollectSection()
-    isolation: Literal["fork", "process", "none", "reimport", "shared"] | None = None
-    """Where a run starts: in a `fork` of the process that has imported the model, in a fork that short
-    runs use in turn (`shared`), in a new interpreter (`process`), in that process with the model's own
-    modules imported again (`reimport`), or in the same process as earlier runs (`none`). The default
-    is `fork` on Linux, and `reimport` on Windows and macOS. It is `process` if these would not give
-    the same results."""
+    isolation: Annotated[
+        Literal["fork", "process", "none", "reimport"] | None, BeforeValidator(_not_shared)
+    ] = None
+    """Where a run starts: in a `fork` of the process that has imported the model, in a new
+    interpreter (`process`), in that process with the model's own modules imported again (`reimport`),
+    or in the same process as earlier runs (`none`). The default is `fork` on Linux, and `reimport` on
+    Windows and macOS. It is `process` if these would not give the same results."""
     checkpoints: bool | None = None
     """Whether quorumlab saves runs while they execute, so that they can resume. The default is true
     for a class with `step()`."""

@@ -11,7 +11,6 @@ order in which they are used:
     choose the next runs of a study          rounds; stored_progress finds the stored results
     choose the executor and worker count     open_executor, capacity, late_ray
     form the next batch                      schedule; limited by room, batches and early_failure
-    let short runs share a fork              fork_sharing
     start a thread for each batch            orchestrator, batch_context
     claim, resume, and retry after a crash   simulate_batch; find_warm_ups, shared_runs
     decide whether runs share a warm-up      followers, check_warm_up

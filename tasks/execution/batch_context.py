@@ -16,7 +16,6 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import Failures
 from quorumlab.tasks.execution.followers import Followers
-from quorumlab.tasks.execution.fork_sharing import ForkSharing
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
@@ -52,7 +51,6 @@ class BatchContext:
         self.occupancy = occupancy
         self.pace = pace or Pace()
         self.isolation = isolation or IsolationCost(session.note)
-        self.fork_sharing = ForkSharing()
         self.failures = failures or Failures(session)
         self.steps = 0
         """The number of committed steps."""

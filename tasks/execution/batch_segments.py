@@ -129,9 +129,6 @@ class BatchSegments:
         if segment.is_last:
             self._context.workload.end(spec, self._index, is_finished=True)
             segment = self._with_refusal_warnings(segment, spec)
-            if resources.sharing and (warning := self._context.fork_sharing.add(resources.sharing)):
-                warnings = [*segment.details.get("warnings", ()), warning.to_json()]
-                segment = replace(segment, details={**segment.details, "warnings": warnings})
         self._commit(segment, spec)
 
     def _with_refusal_warnings(self, last: Segment, spec: RunSpec) -> Segment:

@@ -1,4 +1,4 @@
-"""Suggest a quicker `isolation`, once, if it would save more than a quarter of the runs' time.
+"""Suggest `isolation=none`, once, if it would save more than a quarter of the runs' time.
 
 The isolation time of a run is the time between requesting the run and calling the model. A worker's
 first runs also wait for imports, which `isolation=none` would not avoid. The estimate therefore
@@ -16,17 +16,11 @@ from collections import deque
 from collections.abc import Callable
 
 from quorumlab.sim_core.runs.simulate import Resources
-from quorumlab.sim_core.system.machine.operating_system import can_fork
 
 NOTABLE_SECONDS = 20.0
 """No note is shown if isolation costs fewer seconds than this, summed over all workers."""
 NOTABLE_SHARE = 0.25
 N_LATEST = 25
-
-
-def _advice() -> str:
-    unsafe = "If they change no global state, set isolation=none"
-    return f"For short runs, try isolation=shared. {unsafe}" if can_fork() else unsafe
 
 
 class IsolationCost:
@@ -59,7 +53,8 @@ class IsolationCost:
                 self._has_reported = True
                 self._note(
                     f"starting each run afresh has taken {isolation:.0f} s so far, and the runs "
-                    f"themselves {self._other_seconds:.1f} s. {_advice()}"
+                    f"themselves {self._other_seconds:.1f} s. If they change no global state, "
+                    "set isolation=none"
                 )
 
     def _add_imports(self, seconds: float, obstacle: str) -> None:

@@ -297,8 +297,6 @@ class _Work:
         profile = spec.profile if self._cause_of_death is None else "off"
         if (spec.detail, spec.profile) != (claim.detail, profile):
             spec = replace(spec, detail=claim.detail, profile=profile)
-        if self._context.fork_sharing.is_wanted(spec):
-            spec = replace(spec, may_share_fork=True)
         return spec, checkpoint
 
     def _save_profile(self, file: Attachment) -> None:

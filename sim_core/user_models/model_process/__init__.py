@@ -34,7 +34,6 @@ The order of events
 3. Before the runs, quorumlab may ask for a short trial of the model (`trials`).
 4. For each run of a Python model, `server` forks. In the fork, `calling` seeds the generators and
    calls or steps the model, `reading` finds its results, and `checkpoints` saves or restores it.
-   Short runs may use one fork in turn (`sharing`).
 5. `ending` completes the model's files, and the last response brings the results.
 
 Meanwhile, `opened` and `startup` record which files the run uses, and `position` shows quorumlab

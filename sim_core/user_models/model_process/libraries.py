@@ -111,12 +111,6 @@ def is_well_known(package: str) -> bool:
     return origin == "frozen" or (origin.startswith(STDLIB) and f"-packages{os.sep}" not in origin)
 
 
-def version_of_library(name: str) -> str:
-    """Return the version of an installed package without importing it, or "" if there is none."""
-    place = _place_of(name)
-    return "" if place is None else _version_of(name, place)
-
-
 def _place_of(name: str) -> Path | None:
     """Return a top-level module's file or folder, without importing it."""
     with suppress(ImportError, ValueError, AttributeError):  # made at run time

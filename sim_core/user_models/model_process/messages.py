@@ -34,7 +34,6 @@ Task = Literal[
     "seeds",
     "script",
     "measure",
-    "sharing",
 ]
 
 
@@ -53,7 +52,6 @@ class Request(TypedDict, total=False):
     intervention: Values  # its `step`, `apply` and `values`
     isolation: str | None  # without one, `LoadedModel.ask` chooses
     is_protected: bool  # stop before a change outside the private copy
-    sharing: str  # "shared" or "alone", see `sharing.serving`
     sent_at: float
     # Seeds
     replicate: int
@@ -121,11 +119,10 @@ class Response(TypedDict, total=False):
     warnings: list[Any]
     opened: Values  # the files that it has used, see `opened.report`
     holds_files: bool
-    ends_shared_fork: bool
     cpu_seconds: float
     isolation_seconds: float  # from the request to the call of the model
     repeated_imports: tuple[float, str]  # their seconds, and why runs do not share them
-    not_shared: str  # why `shared_libraries` or `sharing` cannot be used
+    not_shared: str  # why `shared_libraries` cannot be used
     rss_mb: float
     own_variables: dict[str, str]  # see `opened.own_variables`; also beside an error
     # The end of a task

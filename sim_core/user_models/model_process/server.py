@@ -15,7 +15,6 @@ The order of events:
    interpreter, which imports the model again. With `none`, the server answers itself, as it also
    does for commands and programs, which have their own processes anyway. With `reimport`, it answers
    itself and then forgets the model (`reimport`). Such a server starts a new interpreter without a fork.
-   If a request asks for `sharing`, its fork goes on to answer the next requests too.
 4. The server waits for the child. An exception of the model is an ordinary response with `error`.
    But if the child dies, say of a segmentation fault, the server dies of the same signal. quorumlab
    then reports that signal, and starts a new server for the next run.
@@ -103,7 +102,6 @@ def main(target: str, mode: str = "") -> None:
         ).pause
     if not forking.may_fork() and mode != ONCE:
         serve_without_forks(model, requests, responses)
-    sharing = None
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:
@@ -116,10 +114,6 @@ def main(target: str, mode: str = "") -> None:
                 replace_interpreter(
                     model, requests, responses, UNLOADED
                 )  # runs may need what it holds
-        elif request["task"] == "sharing":
-            from .sharing.serving import answer_about_sharing  # few experiments need it
-
-            answer_about_sharing(model, responses)
         elif not model.is_python(request) or request["isolation"] == "none":
             answer_and_stay(model, request, responses)
         else:
@@ -127,13 +121,7 @@ def main(target: str, mode: str = "") -> None:
             if not model.late_imports.may_fork:
                 request["isolation"] = "process"
             model.expect(request)
-            if "sharing" in request:
-                from .sharing.serving import SharingServer
-
-                sharing = sharing or SharingServer(model, requests, responses)
-                sharing.start_fork(request)
-            else:
-                isolate(model, request, responses, prepare_forks())
+            isolate(model, request, responses, prepare_forks())
 
 
 def serve_without_forks(model: Target, requests: IO[bytes], responses: IO[bytes]) -> None:

@@ -77,11 +77,6 @@ class Target:
         except (SyntaxError, Unusable):  # its first line may name another Python
             return self._commands[0].describe()
 
-    @property
-    def module_name(self) -> str:
-        """The module of a function or class, once it is imported."""
-        return self.python.module_name if isinstance(self.python, PythonModel) else ""
-
     def is_python(self, request: Request) -> bool:
         """Return whether a request runs the user's code in this interpreter, and not as another program."""
         return request["binding"]["kind"] not in ("command", "program")

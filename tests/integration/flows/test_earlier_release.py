@@ -197,3 +197,23 @@ def test_experiment_without_a_result_goes_on_only_from_a_checkpoint(fault, first
     assert ("starts over" in text) == (first_step == 0), text
     assert summary("e")["runs"][0]["resumed_from_step"] == first_step, text
     assert results("e") == by_hand(1)
+
+
+@pytest.mark.parametrize(
+    ("column", "path"), [("config", "$.isolation"), ("points", "$[0].settings.isolation")]
+)
+def test_experiment_that_shared_forks_goes_on_with_the_default(column, path):
+    with another_release():
+        ran(*WORDS, name="e")
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
+        ledger.execute(f"UPDATE experiment SET {column} = json_set({column}, ?, 'shared')", [path])
+    assert results("e") == by_hand(2)
+    assert "ledger verified" in said("verify", "e")
+    assert "(2 reused)" in said("resume", "e", "experiment.replicates=3")
+    assert results("e") == by_hand(3)
+
+
+def test_shared_forks_are_refused():
+    refused = attempt(*WORDS, "isolation=shared")
+    assert refused.code == 2
+    assert all(word in refused.err for word in ("removed", "fork", "reimport"))

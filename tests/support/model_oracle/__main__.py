@@ -35,13 +35,12 @@ def main():
     parser.add_argument("--processes", type=int, default=2)
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep failing cases there")
     parser.add_argument("--only", choices=PARTS, help="leave out the other parts")
-    parser.add_argument("--isolation", choices=("fork", "reimport", "process", "shared"))
+    parser.add_argument("--isolation", choices=("fork", "reimport", "process"))
     options = parser.parse_args()
     if options.isolation:
         os.environ[ISOLATION] = options.isolation
     seeds = range(options.first_seed, options.first_seed + options.count)
     broken, reached, n_failed, seconds = defaultdict(list), Counter(), 0, 0.0
-    n_shared = 0
     with tempfile.TemporaryDirectory(prefix="oracle-") as scratch:
         os.environ["TMPDIR"] = scratch  # for the copies that killed commands leave
         parent = (options.keep or Path(scratch, "cases")).resolve()
@@ -53,7 +52,6 @@ def main():
             parts=[options.only] if options.only else PARTS,
         )
         for n, verdict in enumerate(verdicts(seeds, attempt, options.processes), 1):
-            n_shared += verdict.n_shared > 1
             seconds += verdict.wall_seconds
             reached.update(filter(None, [verdict.reached]))
             for rule in {difference.rule for difference in verdict.differences}:
@@ -64,8 +62,6 @@ def main():
             if n % 50 == 0 or n == len(seeds):
                 progress = f"{n} of {len(seeds)} models, {n_failed} failed"
                 print(f"{progress}, {seconds / n:.2f} s each", flush=True)
-    if n_shared:
-        print(f"in {n_shared} models, several runs came from a shared fork")
     print("interrupted at:", ", ".join(f"{p} {n}" for p, n in sorted(reached.items())) or "none")
     for rule, failed in sorted(broken.items(), key=lambda item: -len(item[1])):
         print(f"{len(failed):5}  {rule}: seeds {', '.join(map(str, failed[:6]))}")

@@ -19,7 +19,7 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 import quorumlab
-from tests.support.model_oracle.sharing import NOT_RESTORED, RESTORED
+from tests.support.model_oracle.subtle_leftovers import SUBTLE_HABITS
 
 ONE_IN = 7
 LIBRARY = """\
@@ -193,7 +193,7 @@ IN_A_KNOWN_LIBRARY = {
     ),
 }
 HABITS = IN_THE_MODEL | IN_A_LIBRARY | IN_A_KNOWN_LIBRARY
-ALL_HABITS = HABITS | RESTORED | NOT_RESTORED
+ALL_HABITS = HABITS | SUBTLE_HABITS
 SHAPES = {
     "function": (
         "def run(size=1, seed=0):\n    {lines}\n    return {{'z': z, 'y': size * random.Random(seed).random()}}",

@@ -6,7 +6,6 @@ import shutil
 import tempfile
 import time
 import traceback
-from contextlib import nullcontext
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import NamedTuple
@@ -29,9 +28,8 @@ from tests.support.model_oracle.collecting import ONE_IN, collecting_differences
 from tests.support.model_oracle.judging import Difference, judge_end, judge_unchanged
 from tests.support.model_oracle.parts import EDITED
 from tests.support.model_oracle.projects import build
-from tests.support.model_oracle.sharing import in_one_batch
 from tests.support.model_oracle.sources import sources
-from tests.support.model_oracle.through_quorumlab import ISOLATION, Commands
+from tests.support.model_oracle.through_quorumlab import Commands
 
 PARTS = ("stories", "interventions", "seeds", "fixed", "views", "leftovers", "variables")
 """Without the stories, the others are drawn for every seed."""
@@ -45,7 +43,6 @@ class Verdict(NamedTuple):
     reached: str | None
     """The fault point at which a command was interrupted."""
     wall_seconds: float
-    n_shared: int = 0
 
     def __str__(self):
         lines = [f"seed {self.seed}: {compose(self.seed)}"]
@@ -60,8 +57,7 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
     began = time.monotonic()
     folder = Path(tempfile.mkdtemp(prefix=f"{seed}-", dir=parent)).resolve()
     story = Story(compose(seed), folder)
-    sharing = in_one_batch() if os.environ.get(ISOLATION) == "shared" else nullcontext([])
-    with own_environment(), sharing as reports:
+    with own_environment():
         try:
             differences = list(story.tell()) if "stories" in parts else []
             is_drawn = seed % interventions.ONE_IN == 2 or "stories" not in parts
@@ -84,8 +80,7 @@ def try_model(seed, parent, *, keep=False, parts=PARTS):
             differences = [Difference("exception", traceback.format_exc())]
     if not (keep and differences):
         shutil.rmtree(folder)
-    n_shared = sum(report.n_runs for report in reports)
-    return Verdict(seed, differences, story.reached, time.monotonic() - began, n_shared)
+    return Verdict(seed, differences, story.reached, time.monotonic() - began)
 
 
 class Story:

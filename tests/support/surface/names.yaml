@@ -178,8 +178,8 @@ files:
     'rules[].severity', 'rules[].status', 'rules[].table', success, warnings]
 names:
   quorumlab.Direction: [HIGHER]
-  quorumlab.ExecutionOptions: ['__init__(10:sharing)', '__init__(1:detail)', '__init__(2:partitions)', '__init__(4:checkpoint_every)',
-    '__init__(5:memory_mb)', checkpoint_every, detail, memory_mb, partitions, sharing]
+  quorumlab.ExecutionOptions: ['__init__(1:detail)', '__init__(2:partitions)', '__init__(4:checkpoint_every)',
+    '__init__(5:memory_mb)', checkpoint_every, detail, memory_mb, partitions]
   quorumlab.Frozen: []
   quorumlab.Metric: [axis, better, is_main, phrase, title, unit]
   quorumlab.Model: [check, 'check(1:settings)', experiment, identity, 'identity(1:settings)', metrics, name, notes_on, 'notes_on(1:settings)',

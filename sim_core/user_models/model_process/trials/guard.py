@@ -23,19 +23,20 @@ STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.
 
 
 class Guard:
-    """Ends the trial before it changes a file outside the private copy, or starts a program."""
+    """Ends the trial before it changes a file outside the private copy, or starts a program.
 
-    def __init__(self, *, allows_scratch: bool = True) -> None:
-        """With `allows_scratch`, the user's caches and new temporary files may be changed too."""
+    The user's caches and new temporary files may be changed too.
+    """
+
+    def __init__(self) -> None:
         import tempfile  # only a trial needs it
 
         self.is_active = False
-        names = (".cache", ".config", ".matplotlib") if allows_scratch else ()
+        names = (".cache", ".config", ".matplotlib")
         caches = (os.path.expanduser(f"~/{name}") for name in names)  # noqa: PTH111
-        devices = ("/dev",) if allows_scratch else ("/dev/stdout", "/dev/stderr")
-        folders = (copy().get("top", "/"), os.devnull, *devices, *caches)
+        folders = (copy().get("top", "/"), os.devnull, "/dev", *caches)
         self._free = set(map(os.path.realpath, folders))
-        self._temporary = Path(tempfile.gettempdir()).resolve() if allows_scratch else None
+        self._temporary = Path(tempfile.gettempdir()).resolve()
 
     def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         """Raise `Unusable` if one of Python's audit events announces such a change."""
@@ -45,9 +46,6 @@ class Guard:
             event == "os.mkdir" and not os.path.lexists(arguments[0])
         ):
             self._changing(arguments[0])
-        elif event == "open" and arguments[1] is None and self._temporary is None:
-            if not isinstance(arguments[0], int) and os.path.isdir(arguments[0]):  # noqa: PTH112
-                self._changing(arguments[0])  # the events of files opened through it lack its path
         elif event == "os.symlink":
             self._changing(arguments[1], follows_link=False)
         elif event in CHANGES:
@@ -65,8 +63,7 @@ class Guard:
         if path.parent == self._temporary and not os.path.lexists(path):  # as `tempfile` makes them
             self._free.add(str(path))
         is_free = any(map(path.is_relative_to, self._free)) or "__pycache__" in path.parts
-        is_protected = self._temporary is None or is_own_file(str(path))
-        if is_protected and not is_free and path != self._temporary:
+        if is_own_file(str(path)) and not is_free and path != self._temporary:
             raise Unusable(f"it would change {path}")
 
 

@@ -1,20 +1,12 @@
-"""Make small experiments share forks, and generate models that would leave something behind in them.
+"""Further habits for `leftovers`, whose traces are hard to see. Some of them need POSIX.
 
-A small experiment has batches of one run, which share nothing. `in_one_batch` joins them.
-Several habits below change something at one point or seed, and
-change it back at another, so that neither the last run nor the last state would show it.
+Several change something at one point or seed, and change it back at another, so that neither the
+last run nor the last state would show it.
 """
-
-from contextlib import contextmanager
-from unittest.mock import patch
-
-from quorumlab.sim_core.runs import shared_forks
-from quorumlab.tasks.execution.fork_sharing import ForkSharing
-from quorumlab.tasks.execution.schedule import Schedule
 
 NUMPY = "import numpy as np"
 # Each has the lines for the model's top level, and lines of a run that set `z`.
-RESTORED = {
+SUBTLE_HABITS = {
     "a list that is emptied": ("A = [1, 2]; B = []", "B.append(A.pop(0)); z = len(B) + B[0]"),
     "a renamed key": ("D = {'s': 1}", "z = int('s' in D); D['i'] = D.pop('s', 1)"),
     "the order of keys": ("D = {'a': 1, 'b': 1}", "z = ord(next(iter(D))); D['a'] = D.pop('a')"),
@@ -75,8 +67,6 @@ RESTORED = {
         "import sys",
         "size == 3 and sys.setrecursionlimit(2345); z = sys.getrecursionlimit()",
     ),
-}
-NOT_RESTORED = {
     "a class in a cache": (
         "import typing\nclass A: pass",
         "typing.Optional[type('B', (A,), {})]; z = len(A.__subclasses__()) * (seed == 13)",
@@ -154,31 +144,3 @@ NOT_RESTORED = {
     ),
     "the garbage collector": ("import gc", "size == 2 and gc.disable(); z = int(gc.isenabled())"),
 }
-
-
-@contextmanager
-def in_one_batch(group_seconds=300):
-    """Put all waiting runs into one batch. Yield the workers' reports.
-
-    The limits of time are lifted, so that the groups do not depend on the speed of the machine.
-    """
-    reports = []
-    take = Schedule.take
-    add = ForkSharing.add
-
-    def take_all(schedule, *arguments, kind=None):
-        batch = take(schedule, *arguments, kind=kind)
-        while kind in schedule.kinds():
-            batch.specs = [*batch.specs, *take(schedule, *arguments, kind=kind).specs]
-        return batch
-
-    def note(sharing, report):
-        reports.append(report)
-        return add(sharing, report)
-
-    with (
-        patch.object(Schedule, "take", take_all),
-        patch.object(ForkSharing, "add", note),
-        patch.multiple(shared_forks, GROUP_SECONDS=group_seconds, MAX_RUN_SECONDS=300),
-    ):
-        yield reports
