@@ -38,8 +38,10 @@ from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.metrics.outcomes import as_subject
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.messages import shortened
 
 MAX_METRICS = 4
+MAX_SUBJECT = 40
 LEADING = "leading changes"
 """The key in `analyses` for the comparisons of the answer's leading metric."""
 UNSURE = {
@@ -222,7 +224,8 @@ def in_brief(regression: Regression) -> str:
     metrics = sorted({each.metric for each in alike}, key=regression.place_of)
     _, largest = _largest([each for each in alike if each.metric == metrics[0]], len(alike))
     was, now = _means(largest)
-    text = f"{largest.words or largest.metric} {was} → {now} {largest.meaning.unit}".rstrip()
+    subject = as_subject(shortened(largest.words or largest.metric, MAX_SUBJECT))
+    text = f"{subject} {was} → {now} {largest.meaning.unit}".rstrip()
     return f"{text}, and {len(metrics) - 1} more" if metrics[1:] else text
 
 

@@ -13,7 +13,6 @@ from prefect.client.schemas.filters import ArtifactFilter, ArtifactFilterKey
 from prefect.client.schemas.sorting import FlowRunSort
 from prefect.exceptions import ParameterTypeError
 from prefect.flow_engine import run_flow
-from prefect.schedules import Cron
 from prefect.states import AwaitingRetry
 from prefect.utilities.importtools import import_object
 from prefect.utilities.schema_tools import validate
@@ -90,15 +89,12 @@ def test_forms_offer_all_choices() -> None:
 
 
 @pytest.mark.parametrize("deployment", DEPLOYMENTS, ids=lambda each: each["name"])
-def test_deployment_has_valid_parameters_and_schedules(deployment: dict[str, Any]) -> None:
+def test_deployment_has_valid_parameters_and_no_schedule(deployment: dict[str, Any]) -> None:
     flow = import_object(deployment["entrypoint"])
     assert deployment["work_pool"] == {"name": "quorumlab"}
     required = {key: REQUIRED[key] for key in flow.parameters.required}
     flow.validate_parameters(required | deployment.get("parameters", {}))
-    for schedule in deployment.get("schedules", []):
-        Cron(schedule["cron"], schedule["timezone"])
-        assert schedule["timezone"] == "UTC", "daylight saving time skips and repeats hours"
-        flow.validate_parameters(required | schedule.get("parameters", {}))
+    assert deployment.keys().isdisjoint({"schedule", "schedules"})
 
 
 def test_work_pool_has_no_command_and_no_environment() -> None:

@@ -182,7 +182,7 @@ def read_first_screens(services, page):
     for word, verdict in (("Worse", "worse"), ("Changed", "better")):
         (logged,) = client.search_runs([group], f"tags.regression = '{word.lower()}'")
         night = logged.data.tags["quorumlab.experiment"]
-        title = rf"^{word}: (landed|stock) ([\d,.]+) → ([\d,.]+) t.* \({night}\)$"
+        title = rf"^{word}: (stock.*?) ([\d,.]+) → ([\d,.]+) t.* \({night}\)$"
         metric, was, now = re.match(title, logged.info.run_name).groups()
         assert (float(now.replace(",", "")) < float(was.replace(",", ""))) == (word == "Worse")
         nights[word] = night, f"{metric} is {verdict} than .* from {was} to {now} t"
