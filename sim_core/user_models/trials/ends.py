@@ -37,7 +37,6 @@ from quorumlab.sim_core.user_models.run_length import (
 )
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import telling
-from quorumlab.sim_core.user_models.trials.own_way import doubt_about_own_way
 
 PROGRAM_STEPS = 1_000
 MAX_OFFERED = 12
@@ -99,8 +98,12 @@ def _try(settings: ExternalSettings, loaded: LoadedModel) -> None:
             _expect_end(settings, loaded, ending)
     if setup:
         raise ConfigurationError(f"{name}: {_about_setup(settings, setup)}")
-    if binding.own_way and (doubt := doubt_about_own_way(settings, loaded, request, poll)):
-        raise ConfigurationError(f"{name}: {doubt}. {_about_own_way(settings)}")
+    if binding.own_way:
+        # Few models need this module, and it loads all that writes and checks a script.
+        from quorumlab.sim_core.user_models.trials.own_way import doubt_about_own_way
+
+        if doubt := doubt_about_own_way(settings, loaded, request, poll):
+            raise ConfigurationError(f"{name}: {doubt}. {_about_own_way(settings)}")
 
 
 def _ending(loaded: LoadedModel, request: Request, poll: Callable[[], None]) -> Ending:

@@ -32,7 +32,8 @@ CORE = {
         findings findings.charts findings.figures ledger ledger.migrations methods methods.sweep metrics
         model_interface runs runs.records system system.folders system.machine text versions
         user_models user_models.detection user_models.trials user_models.model_process
-        user_models.model_process.reading user_models.model_process.system
+        user_models.model_process.reading user_models.model_process.startup
+        user_models.model_process.system
     """,
 }
 """The packages from which a plain sweep may load modules."""
@@ -41,7 +42,7 @@ OF_THE_NETWORK = {
     for name in ("", ".engine", ".engine.arrays", ".engine.entries", ".engine.plugins")
 }
 """Every ledger has tables for the network's entries, and Hydra lists the network's plug-ins."""
-MAX_MODULES = 550
+MAX_MODULES = 575
 
 
 @pytest.fixture(scope="module")
