@@ -115,7 +115,9 @@ def test_command_without_braces_that_prints_results_is_no_program(printed):
     found = ran("--model", "sh sim.sh")
     assert found.values("got") == [3, 3]
     assert found.binding["model"] == "sh sim.sh, as a shell command (guessed)"
-    assert len(found.warnings) == 1, "that no seed reaches it"
+    assert found.warnings == []
+    assert "All replicates of each point gave identical results" in found.said
+    assert "{seed}" in found.said
 
 
 def test_command_that_answers_a_request_is_a_program_unless_run_as_says_otherwise():
