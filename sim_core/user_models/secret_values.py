@@ -25,6 +25,10 @@ OF_A_VARIABLE = re.compile(r"(.*_)?(KEY|PAT|PW|DSN|WEBHOOK(_URL)?)(_?\d+)?", re.
 WORDS = re.compile(r"[a-z_]{,15}")
 """A value such as that of `SORT_KEY=income`."""
 PASSWORD_IN_URL = re.compile(r"://[^/\s:@]*:([^\s@]+)@|(?:password|token|key)=([^&;\s]+)", re.I)
+KEY_IN_ADDRESS = re.compile(
+    r"([?&]\w*(?:key|token|password|secret)=)[^${&\s'\"][^&\s'\"]{5,}", re.IGNORECASE
+)
+"""The error of a failed request quotes its address. The key in it may come from a file."""
 
 
 def is_secret(name: str) -> bool:
@@ -77,10 +81,14 @@ class Secrets:
         return set(self._names.values())
 
     def hidden(self, text: str) -> str:
-        """Return a text with `$NAME` in place of each secret."""
+        """Return a text with `$NAME` in place of each secret, and `$KEY` for any other key in a URL.
+
+        >>> Secrets({}).hidden("401 for https://example.org/data?apikey=0f3c9d1e&town=Dresden")
+        '401 for https://example.org/data?apikey=$KEY&town=Dresden'
+        """
         for value, name in self._names.items():
             text = text.replace(value, f"${name}")
-        return text
+        return KEY_IN_ADDRESS.sub(r"\1$KEY", text)
 
 
 def _spellings(value: str) -> Iterator[str]:

@@ -289,7 +289,7 @@ def expect_no_secret(statements: Iterable[str]) -> None:
         if is_secret("", statement.encode()) or secrets.hidden(statement) != statement:
             raise ConfigurationError(
                 f"`{re.split('[=(:]', statement)[0].strip()}` seems to hold a key or a password, and would "
-                "be stored with the model. Let the model read it from os.environ. "
+                "be stored with the model. Read it from os.environ inside the model's function. "
                 "If it is not a secret, rename it"
             )
 

@@ -33,13 +33,12 @@ CALLED = [
     "needs",
     "prepare",
     "rehearse",
-    "renewed",
     "settings_before_change",
     "size",
     "step_metrics",
     "together",
 ]
-"""The optional methods of 9c10224, except `on_node`, which only a cluster calls."""
+"""The optional methods of 9c10224, except those that only a cluster or an upgrade calls."""
 HEADS = {
     "a40f90a75e92f968e80b1d295e6ad2185c249d3b4fea2901a6da3fcde29665ba": "6573d40b03a63c8f5dfee91d5fa2b5814ec2c293584e69dc0e760aa1d5c12131",
     "2f3f5b57f9f95907cf027e708bc3c045b634a5d9e476f9620e66cbca6a341b7d": "744903c461eea454531f80d54cc3a51ac3db6bdd6352e0be80810327064036eb",
