@@ -68,7 +68,12 @@ def planned(*overrides):
 
 
 def test_every_point_has_the_same_draws_and_keys_hash_them():
-    runs = [run.spec for run in planned(SHARE, "consensus=majority,supermajority").runs]
+    runs = [
+        run.spec
+        for run in planned(
+            SHARE, "experiment.replicates=5", "consensus=majority,supermajority"
+        ).runs
+    ]
     assert [spec.drawn for spec in runs[:5]] == [spec.drawn for spec in runs[5:]]
     for spec in runs:
         content = {"config": spec.identity, "seed": 1, "replicate": spec.replicate}

@@ -51,7 +51,7 @@ def read(text, unit="step", **settings):
     ],
 )
 def test_rows_meet_their_steps(text, settings, expected):
-    assert read(text, **settings) == expected
+    assert read(text, **{"series": "level"} | settings) == expected
 
 
 @pytest.mark.parametrize(
