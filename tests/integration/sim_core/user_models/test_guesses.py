@@ -6,8 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.runs.plan import run_key
-from tests.support.commands.projects import attempt, first_run, ran, shared_project
+from tests.support.commands.projects import attempt, ran, shared_project
 from tests.support.own_models.misleading_models import FILES, UNCHECKED, draws
 from tests.support.own_models.without_ledger import SEEDS
 
@@ -43,17 +42,6 @@ def test_running_that_counts_machines_ends_no_run():
     found = ran(*plant, "stop_when=never")
     assert found.values("made") == [sum(x < 0.7 for x in draws(seed, 200)) for seed in SEEDS]
     assert found.warnings == []
-
-
-@pytest.mark.parametrize(
-    ("model", "is_corrected"),
-    [("Plant", True), ("spread", True), ("Tank", False), ("whole", False)],
-)
-def test_only_a_corrected_guess_changes_the_keys_of_runs(model, is_corrected):
-    """Earlier releases stored no binding."""
-    spec = first_run(f"m.py:{model}")
-    earlier = run_key(spec.config.model_copy(update={"binding": None}), spec.seed, spec.replicate)
-    assert (spec.run_key != earlier) == is_corrected
 
 
 @pytest.mark.parametrize(

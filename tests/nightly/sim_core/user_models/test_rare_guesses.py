@@ -16,10 +16,12 @@ def _project(tmp_path_factory):
         yield
 
 
-def test_reset_that_begins_after_the_trial_gets_one_warning_which_does_not_blame_the_seed():
-    found = ran("--model", "agents.py:OpensLate", "simulation.steps=40")
-    assert len(found.warnings) == 1, found.warnings
-    assert found.values("sold") == [50, 50] or "collect.again=false" in found.warnings[0]
+def test_reset_that_begins_after_the_trial_fails_with_advice_that_works():
+    model = "--model", "agents.py:OpensLate", "simulation.steps=40"
+    failed = attempt(*model)
+    assert (failed.code, "collect.again=false" in failed.err) == (1, True)
+    found = ran(*model, "collect.again=false")
+    assert (found.values("sold"), found.warnings) == ([50, 50], [])
 
 
 @pytest.mark.parametrize(
@@ -37,7 +39,8 @@ def test_collect_again_decides_when_the_reporters_are_read(model, again, metric,
     assert found.values(metric) == pytest.approx([start + sum(draws(s, n_draws)) for s in SEEDS])
     assert ("read again" in found.binding["metrics"]) == (n_draws == 5)
     assert ("guessed" in found.binding["metrics"]) == (again == "null")
-    assert len(found.warnings) == (model == "Shelves"), "that its own table has other values"
+    assert found.warnings == []
+    assert ("not those that datacollector has collected" in found.said) == (model == "Shelves")
 
 
 def test_own_run_with_a_final_sum_is_refused_also_without_the_check():
