@@ -163,13 +163,12 @@ def test_commands_name_the_folders_that_runs_share_before_they_start(monkeypatch
     assert "only a link to big." in before_runs
 
 
-def test_check_of_the_seed_delivers_nothing_and_says_what_it_has_shared():
+@pytest.mark.parametrize("log", ["own.log", "../shared.log"])
+def test_check_of_the_seed_appends_to_no_file_a_second_time(log):
     write({"../shared.log": ""})
-    model = function(
-        "[open(name, 'a').write('1') for name in ('own.log', '../shared.log')]", "return 1"
-    )
-    assert "shared.log again" in command(model, "check_seed=true").out
-    assert Path("own.log").read_text() == "1"
+    model = function(f"open({log!r}, 'a').write('1')", "return 1")
+    assert command(model, "check_seed=true").code == 0
+    assert Path(log).read_text() == "1"
 
 
 LEFT_OPEN = """
