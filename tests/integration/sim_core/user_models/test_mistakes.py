@@ -143,7 +143,9 @@ FAILED = {
     "m.py:pair collect.names=[a,b,c]": "collect.names has 3 names, but the model returned 2 values",
     "m.py:twice": "the model reports two metrics named 'a.b': rename one",
     "m.py:long_name": "the name is longer than 2,000 bytes. Shorten it",
-    "m.py:Steps collect.attributes=[totl]": "has no attribute 'totl'. There are: k, total",
+    "m.py:Steps simulation.steps=1 collect.attributes=[totl]": (
+        "has no attribute 'totl'. There are: k, total"
+    ),
     "m.py:f collect.file=/results/a.csv": "must be relative, or runs would share the file",
     "m.py:writes collect.file=a.parquet parameters.name=a.parquet": "a.parquet cannot be read",
     f"m.py:writes collect.file=a.csv parameters.name=a.csv parameters.size={2**24 + 1}": (
