@@ -29,6 +29,7 @@ Y = [1.2, 2.9, 5.1, 7.2, 8.8]
 FIT = (
     "calibrate.data=data.csv",
     "calibrate.factors={parameters.a: {low: -2, high: 4}, parameters.b: {low: 0, high: 4}}",
+    "calibrate.series=level",
     *["orchestrator=none", "tracking=off", "output.plots=false", "isolation=none"],
 )
 NOISE = "calibrate.noise={kind: normal, sd: 1}"
@@ -154,7 +155,7 @@ def test_totals_give_the_gamma_posterior_of_their_daily_rate(columns, series):
         "experiment.name=e",
         "executor=inline",
         FIT[0],
-        *FIT[2:],
+        *FIT[3:],
         *settings,
     )
     if series == "running_total_of_steps":

@@ -73,6 +73,7 @@ def random_study(rng):
         "table": {"r1": 10, "r2": 20.0, "r3": True},
         "list": ["${table.${key}}", "${list.0}"],
         "parameters": parameters,
+        "experiment": {"replicates": 2},
     }
 
 

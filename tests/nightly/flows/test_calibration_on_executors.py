@@ -42,6 +42,7 @@ def test_study_file_runs_on_a_schedule_and_is_one_run_in_mlflow(tmp_path, monkey
         experiment: {name: fit}
         calibrate:
           data: data.csv
+          series: level
           runs: 400
           factors: {parameters.a: {low: -2, high: 4}, parameters.b: {low: 0, high: 4}}
     """
