@@ -101,10 +101,10 @@ def test_clock_after_collect_is_not_read_again():
     assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [100], [])
 
 
-def test_change_that_the_trial_has_missed_gets_a_warning():
+def test_change_that_the_trial_has_missed_fails_the_run():
     late = "--model", "plant.py:Late", "parameters.opens=30", ONE, UNCHECKED, "simulation.steps=100"
-    (warning,) = ran(*late).warnings
-    assert "collect.again=false" in warning
+    failed = attempt(*late)
+    assert (failed.code, "collect.again=false" in failed.err) == (1, True)
     found = ran(*late, "collect.again=false")
     assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [71], [])
 
