@@ -12,10 +12,14 @@ MODEL = """
 import os, time
 
 def square(x, seed):
-    os.mkdir(f"{os.environ['STARTS']}/{x}-{seed}-{os.environ['NAME']}")
-    if x == 0 and os.environ["NAME"] == "a":
-        time.sleep(600)
-    time.sleep(0.1)
+    starts = os.environ["STARTS"]
+    try:
+        os.mkdir(f"{starts}-begun")
+        seconds = 600  # the very first start is stuck
+    except FileExistsError:
+        seconds = 0.1
+    os.mkdir(f"{starts}/{x}-{seed}-{os.getpid()}")
+    time.sleep(seconds)
     return x * x
 """
 POINTS = {"a": [0], "b": [0, 1, 2], "c": [3, 2, 0], "d": [1, 0, 3]}
@@ -34,7 +38,6 @@ def program(request, tmp_path):
 
 
 def start(program, name, replicates):
-    program.environment["NAME"] = name
     kind = "postgresql" if "QUORUMLAB_LEDGER_URL" in program.environment else "sqlite"
     sweep = f"parameters.x={','.join(map(str, POINTS[name]))}"
     own = f"experiment.name={name}", f"experiment.replicates={replicates}", f"ledger={kind}"

@@ -81,6 +81,6 @@ def test_study_of_the_project_is_deployed_and_runs(composed: Composed) -> None:
     composed.run("worker", *argv, "--watch-interval", "3")
     assert (
         query(composed, "quorumlab", "SELECT state FROM run WHERE steps = 40")
-        == [("finished",)] * 20
+        == [("finished",)] * 2 * 30
     )
     assert (Path(composed.places["/keys"]) / "checkpoint.key").is_file()

@@ -70,16 +70,16 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
         cd {tmp_path}
         quorumlab run --model queue_model.py:simulate +study=service {ALONE}
         quorumlab init --model epidemic.py:Epidemic
-        quorumlab run model=epidemic {ALONE}
+        quorumlab run model=epidemic simulation.steps=20 {ALONE}
         quorumlab run model=network traffic=table traffic.path=log.csv \
             traffic.catalogue=firewall.yaml --dry-run
     """)
     (study,) = tmp_path.glob("workspace/experiments/service-*/summary.json")
     points = json.loads(study.read_text())["points"]
     assert [(p["label"], p["n"], p["point"]["parameters.spread"]) for p in points] == [
-        ("usual", 8, 1),
-        ("steady", 8, 0.5),
-        ("steadier", 8, 0.25),
+        ("usual", 30, 1),
+        ("steady", 30, 0.5),
+        ("steadier", 30, 0.25),
     ]
     registered = yaml.safe_load((tmp_path / "conf/model/epidemic.yaml").read_text())
     assert registered["program"] == "epidemic.py:Epidemic"

@@ -66,7 +66,8 @@ def test_killed_run_resumes_and_gives_what_the_model_gives_by_hand(project, monk
 def test_runs_are_reused_until_the_installed_agents_change(project, model):
     (project.folder / "script.py").write_text(SCRIPT)
     (core,) = project.command.parents[1].glob("lib/*/site-packages/quorumlab/sim_core")
-    command = "run", "--model", model, *QUICK, "validation=off"
+    steps = () if model == "script.py" else ("simulation.steps=10",)
+    command = "run", "--model", model, *QUICK, *steps, "validation=off"
     run(project, *command)
     for file, reused in (("built_in/adapter/mesa_view.py", 1), ("built_in/agents/agents.py", 0)):
         with (core / file).open("a") as source:

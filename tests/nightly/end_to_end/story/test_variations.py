@@ -21,7 +21,9 @@ from prefect import flow
 
 @flow
 def mine():
-    done = quorumlab.run("parameters.density=0.5", model="model.py:Schelling", raise_on_failure=True)
+    done = quorumlab.run(
+        "parameters.density=0.5", model="model.py:Schelling", replicates=5, raise_on_failure=True
+    )
     assert len(done.runs) == 5
 """
 DEPLOYMENT = "  - {name: mine, entrypoint: 'flows.py:mine', work_pool: {name: quorumlab}}\n"
