@@ -253,10 +253,15 @@ def test_more_steps_simulate_only_the_new_ones_and_the_check(days):
     (record,) = run("m.py:M", *options, "simulation.steps=400").findings.records
     assert days() == list(range(198, 401))
     assert Path("days.txt").read_text().split() == [str(day) for day in range(1, 401)]
-    assert record.details["reproducible"]
     (shorter,) = run("m.py:M", "simulation.steps=100").findings.records
     assert call("replay", record.run_id).code == 0
     assert (record.metrics["x"], shorter.metrics["x"]) == (by_hand(400), by_hand(100))
+
+
+def test_longer_run_keeps_the_verdict_of_the_check():
+    model()
+    record = extended("check_seed=true")
+    assert (record.resumed_from_step, record.details["reproducible"]) == (10, True)
 
 
 def test_short_runs_take_no_snapshots_and_can_grow_all_the_same():
