@@ -141,7 +141,7 @@ def test_model_that_misbehaves_has_a_clear_error_and_the_next_run_goes_on(
     (found,) = run("herd.py:Herd", f'parameters.how="{how}"', *limits)
     assert isinstance(found, RunError)
     assert expected.format(folder=tmp_path) in found.message
-    (found,) = run("herd.py:Herd")
+    (found,) = run("herd.py:Herd", "simulation.steps=5")
     assert isinstance(found, Segment)
 
 
@@ -149,7 +149,8 @@ def test_what_a_model_prints_breaks_nothing_and_undefined_metrics_are_none(run: 
     how = "print('{}'); os.system('echo {}'); os.write(1, b'{}')"
     (found,) = run("herd.py:Herd", f'parameters.how="{how}"', "simulation.steps=5")
     assert found.metrics["sheep"] == 10
-    (found,) = run("herd.py:Herd", "parameters.how=\"return {'a': float('nan'), 'b': 1}\"")
+    how = "return {'a': float('nan'), 'b': 1}"
+    (found,) = run("herd.py:Herd", f'parameters.how="{how}"', "simulation.steps=5")
     assert found.metrics == {"a": None, "b": 1.0}
 
 
@@ -173,7 +174,8 @@ from quorumlab.flows.config.overrides import choose_model, quoted
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 how = "import re; open('{tmp_path}/pid', 'w').write(str(os.getpid())); re.match('(a*)*b', 'a' * 40)"
-plan = plan_runs(*compose_experiment([*choose_model("herd.py:Herd"), "parameters.how=" + quoted(how)]))
+settings = "parameters.how=" + quoted(how), "simulation.steps=5", "experiment.replicates=1"
+plan = plan_runs(*compose_experiment([*choose_model("herd.py:Herd"), *settings]))
 list(simulate(plan.runs[0].spec))
 """
     engine = start_process([sys.executable, "-c", code], cwd=tmp_path, env=os.environ)
@@ -199,7 +201,8 @@ from quorumlab.sim_core.runs.simulate import simulate
 how = "import subprocess; child = subprocess.Popen(['sleep', '100'], start_new_session=True); "
 how += "print(child.pid, file=open('{tmp_path}/pid', 'a'), flush=True); "
 how += f"engine = {{os.getpid()}}; {end}"
-plan = plan_runs(*compose_experiment([*choose_model("herd.py:Herd"), "parameters.how=" + quoted(how)]))
+settings = "parameters.how=" + quoted(how), "simulation.steps=5", "experiment.replicates=1"
+plan = plan_runs(*compose_experiment([*choose_model("herd.py:Herd"), *settings]))
 list(simulate(plan.runs[0].spec))
 """
     subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=False, capture_output=True)
