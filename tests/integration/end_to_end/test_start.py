@@ -130,6 +130,7 @@ def test_runs_outlive_the_libraries_process_and_a_kill_leaves_no_copy(tmp_path, 
     (temporary := tmp_path.parent / f"{tmp_path.name}-tmp").mkdir()
     program = Program(tmp_path, {"TMPDIR": str(temporary)})
     alone = "orchestrator=none", "tracking=off", "executor.num_cpus=1", "check_seed=false"
+    alone += ("fixed_seeds=keep",)  # or the trial of the seeds would begin the model first
     process = program.start("run", "--model", "model.py:wait", "experiment.replicates=3", *alone)
     try:
         program.wait_for(process, lambda: any(temporary.rglob("began")))
