@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.commands.projects import results, run, write
+from tests.support.commands.projects import command, results, run, write
 
 THREADS = """
     import os
@@ -80,8 +80,10 @@ def test_model_that_sets_its_number_of_threads_is_not_limited(monkeypatch):
 def test_run_and_trial_whose_fork_crashes_get_an_interpreter():
     assert run("rejects.py:f", "isolation=fork").state == "failed"
     assert results("rejects.py:f")[0] == [1]
-    # Only the trial shows that `running` is a count, and ends no run.
-    assert results("rejects.py:Model", "simulation.steps=5")[0] == [5]
+    # Only the trial shows before the runs that `running` becomes 0.
+    asked = command("rejects.py:Model", "simulation.steps=5")
+    assert (asked.code, "`running` has become 0" in asked.err) == (2, True)
+    assert results("rejects.py:Model", "simulation.steps=5", "stop_when=never")[0] == [5]
 
 
 def test_later_runs_keep_their_forks_if_the_interpreter_crashes_too():
