@@ -81,9 +81,9 @@ def assert_tables_have(folder, names, points):
 
 
 def exact_mean(values):
-    """Return the mean of the finite values, up to rounding."""
+    """Return the mean of the defined values, up to rounding. JSON has null for an infinite one."""
     finite = [Fraction(value) for value in values if math.isfinite(value)]
-    if not finite:
+    if not finite or any(map(math.isinf, values)):
         return None
     rounding = float(max(map(abs, finite))) * 1e-12 + 1e-323
     return pytest.approx(float(sum(finite) / len(finite)), abs=rounding, rel=0)
@@ -122,7 +122,7 @@ def check_every_output(seed, folder):
                 v for key, v in published.data.metrics.items() if not key.startswith("steps/")
             ]
             for name in names:
-                mean = exact_mean(run[name] for run in runs)
+                mean = exact_mean([run[name] for run in runs])
                 assert point["metrics"][name]["mean"] == mean
                 assert mean is None or mean in numbers
         kind = "tags.`quorumlab.kind` = 'experiment'"
