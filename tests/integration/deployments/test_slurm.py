@@ -18,7 +18,7 @@ __all__ = ["slurm"]
 
 def test_job_changes_host_and_runs_the_files_of_its_submission(slurm):
     herd = Herd(slurm, 200)
-    study = f"{herd.arguments} experiment.name=herd experiment.replicates=1 {QUICK}"
+    study = f"{herd.arguments} {QUICK} experiment.name=herd experiment.replicates=1"
     job = slurm.submit(
         f"run {study} output.tables=false executor=slurm executor.sbatch='--hold --exclude=node3'"
     )

@@ -41,7 +41,7 @@ def test_sweep_equals_a_local_run_although_jobs_come_and_go(slurm):
         return int(re.search(r"(\d+) executing|$", slurm.login("quorumlab status"))[1] or 0)
 
     herd = Herd(slurm, 3000, every=20)
-    study = f"-m {herd.arguments} parameters.need=1,2 experiment.replicates=4 {QUICK}"
+    study = f"-m {herd.arguments} {QUICK} parameters.need=1,2 experiment.replicates=4"
     slurm.set_node("node3", "DRAIN")  # the other nodes have memory for the driver and five jobs
     job = slurm.submit(
         f"run {study} experiment.name=herd executor=slurm executor.jobs=6 executor.sbatch=--time=60"
