@@ -61,7 +61,7 @@ def contents_of(figure: Figure, title: str, suffixes: Sequence[str] = SUFFIXES) 
 
 def embed_fonts(figure: Figure) -> None:
     """Let a figure's `savefig` embed fonts in a PDF as the present style does, also after that has ended."""
-    figure.savefig = partial(_save, figure, mpl.rcParams["pdf.fonttype"])  # type: ignore[method-assign]
+    figure.savefig = partial(_save, figure, mpl.rcParams["pdf.fonttype"])
 
 
 def _save(figure: Figure, fonttype: int, *arguments: Any, **options: Any) -> None:
