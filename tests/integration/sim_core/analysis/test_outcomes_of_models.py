@@ -157,25 +157,28 @@ def test_dictionaries_of_a_stepped_model_are_read_and_the_rest_is_named():
     done = ran("-m", "--model", "plain.py:Search", "parameters.tries=1,2,4", "simulation.steps=10")
     assert np.floor(done.values("price.patient")).tolist() == [10, 10, 20, 20, 40, 40]
     assert done.values("price.hasty.net") == [10] * 6
-    (warning,) = done.warnings
-    assert "Left out: offers, price.log, by_rng." in warning
+    assert not done.warnings
+    (note,) = re.findall(r"(?m)^note: (.*)", done.said)
+    assert "Left out: offers, price.log, by_rng." in note
     assert done.binding["metrics"].startswith("price.patient, price.hasty.net, from its")
-    assert "NAME.-1" in warning
+    assert "NAME.-1" in note
     named = ran(
         "--model", "plain.py:Search", "simulation.steps=4", "collect.attributes=[price.log.-1]"
     )
     assert named.values("price.log.-1") == [9, 9]
 
 
-def test_attributes_get_no_warning_if_nothing_is_left_out():
-    assert not ran("--model", "plain.py:Walk", "simulation.steps=3").warnings
+def test_attributes_get_no_note_if_nothing_is_left_out():
+    done = ran("--model", "plain.py:Walk", "simulation.steps=3")
+    assert not done.warnings
+    assert "Left out" not in done.said
 
 
 def test_spread_among_agents_replaces_their_extremes():
     command = "-m", "--model", "street.py:Street", "parameters.gap=1,2,4", "simulation.steps=3"
     said = ran(*command, "output.tables=true", name="gaps").said.partition("How do")[2]
     assert "the standard deviation of sales among agents rises with gap (1 to 4)" in said
-    assert "sales.max" not in said.partition("warning")[0]
+    assert "sales.max" not in said.partition("note:")[0]
     for file in Path("workspace/run_files").rglob("*"):
         if file.is_file():
             file.unlink()

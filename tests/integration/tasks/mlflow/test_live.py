@@ -1,5 +1,6 @@
 """MLflow shows an experiment while it runs, and the same runs get its results."""
 
+import math
 import shutil
 import time
 from contextlib import suppress
@@ -109,13 +110,17 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     lost = ["no update"]
     seen = watch(SWEEP[0], "experiment.seeds=[10,13,40]", then=add).seen
     assert seen[0]["size-2"].data.params["parameters.size"] == "2"
-    results = {name: each.data.metrics.pop("Result/y") for name, each in seen[-1].items()}
-    assert results == {"size-1": 21, "size-2": 50, "mine": 35.5}
+    results = {name: each.data.metrics["Result/y"] for name, each in seen[1].items()}
+    assert results == {"size-1": 10, "size-2": 20, "mine": 15}
+    # The failed run leaves its point without a mean.
+    results = {name: str(each.data.metrics.pop("Result/y")) for name, each in seen[-1].items()}
+    assert results == {"size-1": "21.0", "size-2": "nan", "mine": "nan"}
     outcomes = {name: str(each.data.metrics.pop("Outcome/y")) for name, each in seen[-1].items()}
-    assert outcomes == {"size-1": "21.0", "size-2": "50.0", "mine": "nan"}
+    assert outcomes == {"size-1": "21.0", "size-2": "nan", "mine": "nan"}
+    assert math.isnan(seen[-1]["size-2"].data.metrics.pop("live/mean/y"))
     assert {name: each.data.metrics for name, each in seen[-1].items()} == {
         "size-1": {"live/finished": 3, "live/failed": 0, "live/planned": 3, "live/mean/y": 21},
-        "size-2": {"live/finished": 2, "live/failed": 1, "live/planned": 3, "live/mean/y": 50},
+        "size-2": {"live/finished": 2, "live/failed": 1, "live/planned": 3},
         "mine": {"live/finished": 5, "live/failed": 1, "live/planned": 6, "grade": 2},
     }
     client, final = client_of(folder), by_name(folder)
@@ -124,7 +129,7 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     for name, each in final.items():  # MLflow opens on the first metric, and draws no NaN
         first, value = next(iter(each.data.metrics.items()))
         assert (first, str(value)) == ("Outcome/y", outcomes[name])
-        assert each.data.metrics["Result/y"] == results[name]
+        assert str(each.data.metrics["Result/y"]) == results[name]
     for runs in (seen[0], final):
         assert runs["size-2"].data.tags["mlflow.parentRunId"] == runs["mine"].info.run_id
     assert by_name(folder, "FAILED").keys() == {"size-2", "mine"}

@@ -101,10 +101,10 @@ def test_own_metrics_under_live_get_a_run_without_live_values(folder, watch):
 
 
 def test_no_last_value_includes_a_quarantined_run(folder, watch):
-    rule = "{type: expect_column_values_to_be_between, kwargs: {column: y, max_value: 15}}"
+    rule = "{type: expect_column_values_to_be_between, kwargs: {column: y, max_value: 25}}"
     seen = watch(*SWEEP, "validation.mode=strict", f"validation.expectations=[{rule}]").seen
-    assert seen[-1]["size-1"].data.metrics["live/mean/y"] == 15
-    some, none = (by_name(folder)[f"size-{n}"].data.metrics for n in (1, 2))
-    assert (some["y"], some["live/mean/y"], some["live/failed"]) == (10, 10, 1)
-    assert "y" not in none
-    assert math.isnan(none["live/mean/y"])
+    assert seen[-1]["size-2"].data.metrics["live/mean/y"] == 30
+    whole, partial = (by_name(folder)[f"size-{n}"].data.metrics for n in (1, 2))
+    assert (whole["y"], whole["live/mean/y"], whole["live/failed"]) == (15, 15, 0)
+    assert ("y" in partial, partial["live/failed"]) == (False, 1)
+    assert math.isnan(partial["live/mean/y"])

@@ -1,4 +1,4 @@
-"""A model that logs to MLflow by itself gets a warning, whose advice keeps all its runs."""
+"""A model that logs to MLflow by itself gets a note, whose advice keeps all its runs."""
 
 from pathlib import Path
 
@@ -19,7 +19,7 @@ def simulate(size=1):
         mlflow.log_text(f"size {{size}}", "note.txt")
     return {{"area": size**2}}
 """
-WARNING = "The model logs to MLflow in its private copy"
+NOTE = "The model logs to MLflow in its private copy"
 
 
 def sweep(name, first):
@@ -36,10 +36,12 @@ def test_server_keeps_the_runs_that_private_copies_lose(tmp_path, tmp_path_facto
     port = free_port()
     address = f"http://127.0.0.1:{port}"
     with own_environment():
-        assert WARNING in sweep("local", "")
+        assert NOTE in sweep("local", "")
         server = start_mlflow(port, tmp_path_factory.mktemp("served") / "mlflow.db")
         try:
-            assert "warning" not in sweep("served", f"mlflow.set_tracking_uri({address!r})")
+            said = sweep("served", f"mlflow.set_tracking_uri({address!r})")
+            assert "warning" not in said
+            assert NOTE not in said
             client = MlflowClient(address)
             notes = {
                 run.data.metrics["area"]: client.download_artifacts(run.info.run_id, "note.txt")
