@@ -95,7 +95,11 @@ mlflow:
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'point'
       runs: [size-1, size-2]
-      metrics: [y, live/finished, live/mean/y]
+      metrics: [live/finished, live/mean/y]
+    - experiment: live
+      filter: tags.quorumlab.experiment = 'mine' AND status = 'FINISHED'
+      runs: [size-1]
+      metrics: [y]
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine'
       runs: [mine, size-1, size-2]
