@@ -22,7 +22,6 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.analysis.comparison.skewness import cautious_t
 from quorumlab.sim_core.analysis.events import (
     ROUNDING,
     Values,
@@ -31,6 +30,7 @@ from quorumlab.sim_core.analysis.events import (
     is_constant,
     scale_of,
 )
+from quorumlab.sim_core.analysis.skewness import cautious_t
 from quorumlab.sim_core.config.design import UntilConfig
 
 

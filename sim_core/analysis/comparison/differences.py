@@ -8,7 +8,7 @@ result into a verdict. `difference_of` takes the first case that fits:
     the difference has no variance          `_constant`: equal, mere copies, or the sign test
     anything else                           the paired t test, or else Welch's
 
-The t tests count only as far as Hall's correction for skewness agrees (`skewness.py`). A test of
+The t tests count only as far as Hall's correction for skewness agrees (`../skewness.py`). A test of
 ranks would not compare means. docs/explanation/statistics.md has the formulas and the sources.
 """
 
@@ -24,7 +24,6 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.analysis.comparison.skewness import SumOfMeans
 from quorumlab.sim_core.analysis.events import (
     ROUNDING,
     Values,
@@ -33,6 +32,7 @@ from quorumlab.sim_core.analysis.events import (
     scale_of,
     share_interval,
 )
+from quorumlab.sim_core.analysis.skewness import SumOfMeans
 
 
 class SignificanceTest(StrEnum):

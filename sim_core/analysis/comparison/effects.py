@@ -31,8 +31,8 @@ from quorumlab.sim_core.analysis.comparison.differences import holm
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.formatting import apart, probability
 from quorumlab.sim_core.analysis.comparison.pairing import as_values
-from quorumlab.sim_core.analysis.comparison.skewness import SumOfMeans, cautious_t
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
+from quorumlab.sim_core.analysis.skewness import SumOfMeans, cautious_t
 
 MAX_POINTS = 1_000
 MAX_LEVELS_SHOWN = 4

@@ -13,8 +13,8 @@ from quorumlab.sim_core.analysis.comparison.differences import difference_of
 from quorumlab.sim_core.analysis.comparison.formatting import apart
 from quorumlab.sim_core.analysis.comparison.over_draws import complete_draws
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
-from quorumlab.sim_core.analysis.comparison.skewness import SumOfMeans
 from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames
+from quorumlab.sim_core.analysis.skewness import SumOfMeans
 
 
 class Swing(NamedTuple):

@@ -26,6 +26,7 @@ from typing import Any
 from .generators import GENERATORS, is_loaded, state_of
 from .protocol import Values
 from .seed_calls import OF_GLOBAL_GENERATORS, hashed, seed_calls
+from .system.descriptors import pipe_for_forks
 
 CALLED_FROM = " < "
 NUMBA = "a function of Numba"
@@ -60,9 +61,7 @@ class SeedNotes:
 
     def _open_pipe(self) -> None:
         if self._pipe is None and os.getpid() == self._process:
-            self._pipe = os.pipe()
-            for descriptor in self._pipe:
-                os.set_blocking(descriptor, False)
+            self._pipe = pipe_for_forks()
 
     def add_those_of_forks(self) -> None:
         """Add what the run's forks have noted, in an order that does not depend on their speed."""

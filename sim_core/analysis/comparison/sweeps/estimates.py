@@ -20,7 +20,7 @@ those of Brunner, Dette and Munk (1997). For shared seeds, they lie between thos
 Greenhouse and Geisser (1959).
 
 The cubes of the same rows give the skewness of any such sum. Every test first reduces each value to
-the size that Hall's correction supports (`../skewness.py`), so two points get the p-value of their
+the size that Hall's correction supports (`analysis/skewness.py`), so two points get the p-value of their
 verdict.
 """
 
@@ -36,8 +36,8 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.pairing import Key
-from quorumlab.sim_core.analysis.comparison.skewness import cautious_reach, cautious_t
 from quorumlab.sim_core.analysis.events import ROUNDING, Values
+from quorumlab.sim_core.analysis.skewness import cautious_reach, cautious_t
 
 CAUTIOUS = 0.25
 """The weight of the cautious degrees of freedom in their harmonic mean."""

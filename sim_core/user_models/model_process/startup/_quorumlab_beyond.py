@@ -72,7 +72,7 @@ class VariableWatch:
         """Start watching."""
         self._watch(os.environ)
         if os.supports_bytes_environ:
-            self._watch(os.environb)
+            self._watch(vars(os)["environb"])
 
     def _watch(self, variables: Any) -> None:
         encode = variables.encodekey

@@ -155,3 +155,12 @@ else:
             return bool(pipe.peek())
         finally:
             os.set_blocking(pipe.fileno(), True)
+
+
+def pipe_for_forks() -> tuple[int, int]:
+    """Return a pipe at which neither the reader nor a writer ever waits. Windows has no forks."""
+    ends = os.pipe()
+    if sys.platform != "win32":
+        for descriptor in ends:
+            os.set_blocking(descriptor, False)
+    return ends

@@ -216,7 +216,7 @@ def test_parquet_file_gives_what_a_csv_file_gives(project):
     write({"saving.py": model})
     parquet = "saving.py:save", "collect.file=out.parquet"
     run = project.run(*parquet, is_checked=True)
-    assert run.series == {"wait": [0.1 + 0.2, 1 / 3]}
+    assert run.series == {"day": [1, 2], "wait": [0.1 + 0.2, 1 / 3]}
     assert run.details["reproducible"]
     by_ward = project.run(*parquet, "parameters.index=ward").metrics
     csv = "saving.py:save", "collect.file=out.csv", "parameters.kind=csv", "parameters.index=ward"
