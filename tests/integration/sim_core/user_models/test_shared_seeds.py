@@ -167,9 +167,10 @@ def test_no_refusal_of_a_seed_that_is_swept_or_declared_or_no_seed(words):
     assert SHARED not in ran(*words).said
 
 
-def test_drawn_seed_reaches_the_model():
+@pytest.mark.parametrize("base", ["3", "null"])
+def test_drawn_seed_reaches_the_model(base):
     factor = "uncertainty.factors={parameters.settings.seed: {low: 10, high: 999, integer: true}}"
-    done = ran(*NESTED, factor)
+    done = ran(*NESTED, f"parameters.settings.seed={base}", factor)
     assert all(10 <= seed <= 999 for seed in done.values("got"))
     assert SHARED not in done.said
 
