@@ -175,7 +175,8 @@ def test_report_runs_only_its_own_scripts_and_loads_nothing(tmp_path: Path) -> N
             '<script id="views" type="application/json">[^<]*</script>', "", file.read_text("utf-8")
         )
         own = [
-            (FOLDER / f"{name}.js").read_text("utf-8") for name in ("embed", "explorer", "sorting")
+            (FOLDER / f"{name}.js").read_text("utf-8")
+            for name in ("embed", "explorer", "place", "sorting")
         ]
         for script in (vega_script(), *own):
             text = text.replace(f"<script>{script}</script>", "")
