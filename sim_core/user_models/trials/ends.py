@@ -52,6 +52,8 @@ class Ending(NamedTuple):
     has_running: bool = False
     question: str | None = None
     failure: str | None = None
+    was_built: bool = True
+    """Whether the trial has got far enough to see the model's attributes."""
 
 
 def expect_clear_course(settings: ExternalSettings, loaded: LoadedModel) -> None:
@@ -93,7 +95,7 @@ def _try(settings: ExternalSettings, loaded: LoadedModel) -> None:
     elif tries_end:
         may_get_flag = has_flag_word or "running" in description.get("words", ())
         ending = _ending(loaded, request | {"task": "end", "may_get_flag": may_get_flag}, poll)
-        is_unseen = ending.failure and may_get_flag and not description.get("is_mesa")
+        is_unseen = not ending.was_built and may_get_flag and not description.get("is_mesa")
         if not (is_unseen and binding.kind == "steps"):  # the runs will show its flag, or fail
             _expect_end(settings, loaded, ending)
     if setup:
@@ -110,7 +112,7 @@ def _ending(loaded: LoadedModel, request: Request, poll: Callable[[], None]) -> 
     try:
         found = loaded.answer(request, poll)["found"]
     except ModelFailed as error:
-        return Ending(failure=loaded.explained(error).partition("\n")[0])
+        return Ending(failure=loaded.explained(error).partition("\n")[0], was_built=False)
     return Ending(**found | {"flags": tuple(found["flags"])})
 
 

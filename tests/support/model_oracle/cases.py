@@ -236,7 +236,11 @@ def _length(case):
     if case.shape != "class":
         return "stated" if case.has_steps else ""
     if case.ending not in ("running", "done"):
-        return rng.choice(LENGTHS)
+        length = rng.choice(LENGTHS)
+        has_no_defaults = (
+            case.holder is not None and case.holder.is_read_at_import
+        )  # none is recorded
+        return "stated" if length == "parameter" and has_no_defaults else length
     return rng.choice(("stated", "own end"))
 
 
