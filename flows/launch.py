@@ -69,6 +69,8 @@ from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.history.stored_replicates import has_run_once
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.groups import expect_callers_place
+from quorumlab.tasks.monitoring.exporters import expect_trace_exporter
+from quorumlab.tasks.monitoring.profilers import expect_profiler
 from quorumlab.tasks.name import NamedPlan, name_plan
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.shared_seeds import expect_own_seeds_ahead
@@ -96,6 +98,13 @@ def _expect_system(config: ExperimentConfig) -> None:
         expect_unix("isolation=fork")
 
 
+def _expect_extras(config: ExperimentConfig) -> None:
+    """Refuse the settings that need an optional package, if it is missing."""
+    expect_profiler(config.profiling.kind)
+    if config.monitoring.enabled:
+        expect_trace_exporter()
+
+
 def prepare(
     config: ExperimentConfig,
     points: Sequence[Point],
@@ -118,6 +127,7 @@ def prepare(
         UserError: a point, a data file, the workspace or the name cannot be used.
     """
     _expect_system(config)
+    _expect_extras(config)
     config, points = for_this_release(config, points)
     config = ProjectVersions.of(load_model(config.model)).continued(config, points)
     named = _checked_plan(config, points, naming, may_ask=may_ask)

@@ -155,7 +155,7 @@ def package_folder(module: str) -> Path:
 def library_versions(dist: Distribution | None) -> dict[str, str]:
     """Return the installed versions of a package's requirements, except quorumlab."""
     versions = {}
-    from packaging.requirements import Requirement  # not in the small installation
+    from packaging.requirements import Requirement  # slow to import
 
     for requirement in map(Requirement, (dist.requires if dist is not None else None) or ()):
         applies = requirement.marker is None or requirement.marker.evaluate({"extra": ""})

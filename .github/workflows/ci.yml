@@ -73,13 +73,9 @@ jobs:
           py -3.13 -m venv .venv
           Set-ExecutionPolicy RemoteSigned -Scope Process -Force
           .venv\Scripts\Activate.ps1
-          python -m pip install ".[all]"
+          python -m pip install .
           quorumlab run +study=quickstart
       - run: Add-Content $env:GITHUB_PATH (Resolve-Path .venv\Scripts).Path
-      - run: py -3.13 -m venv $env:RUNNER_TEMP\base
-      - name: Install without extras
-        run: '& "$env:RUNNER_TEMP\base\Scripts\python" -m pip install .'
-      - run: '& "$env:RUNNER_TEMP\base\Scripts\python" -m quorumlab compare tests/unit/sim_core/tables/files/clean.csv'
-      - run: python -m pip install pytest
+      - run: python -m pip install ".[all]" pytest
       - run: python -m pytest -c tests/windows/pytest.ini tests/windows
       - run: python -m tests.support.model_oracle.leftovers 30 1

@@ -34,7 +34,7 @@ FOLDERS = {
 }
 """Workspace folders for which the metadata has a single entry, instead of an entry per file."""
 HOW_TO_REPEAT = f"""\
-To repeat it, install `quorumlab[all]` of that version or a later one, and run:
+To repeat it, install `quorumlab` of that version or a later one, and run:
 
     quorumlab reproduce ARCHIVE.zip study
 

@@ -25,7 +25,6 @@ import typer
 from quorumlab.flows.cli import application, experiments
 from quorumlab.flows.cli.library_errors import describe
 from quorumlab.flows.environment import leave, prepare_process
-from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
@@ -68,9 +67,8 @@ def main() -> None:
         threading.excepthook = warn_of_thread
     try:
         prepare_process()
-        with explain_missing_extra("this command"):
-            app = application.app if arguments[:1] == ["run"] else full_app()
-            exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
+        app = application.app if arguments[:1] == ["run"] else full_app()
+        exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
         if exit_code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt
     except typer.TyperException as error:

@@ -192,7 +192,6 @@ def compare(
         write_whole(json_file, document)
     if csv_file is not None:
         write_whole(csv_file, csv_text(report.rows()))
-    # A table does not need `quorumlab[all]`.
     if (workspace.expanduser() / "versions").is_dir():
         from quorumlab.sim_core.versions.written import note_own_files
 

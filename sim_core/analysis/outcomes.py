@@ -65,6 +65,7 @@ import numpy as np
 from quorumlab.sim_core.analysis.categories import codes, share_outcomes
 from quorumlab.sim_core.analysis.events import Values, are_events
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
+from quorumlab.sim_core.analysis.named_outcomes import outcomes_of_settings
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.series_outcomes import Proposal, Proposer
 from quorumlab.sim_core.analysis.state_counts import summaries_of_codes
@@ -155,9 +156,6 @@ def with_outcomes(
 
 def _given(runs: Sequence[RunRecord]) -> tuple[Outcome, ...]:
     """Return the outcomes that the study names. Those that only rescale settings come last."""
-    # Imported here, because it needs `quorumlab[all]`, and another program's table does not.
-    from quorumlab.sim_core.analysis.named_outcomes import outcomes_of_settings
-
     known = metric_names(runs)
     given = [Outcome(name, name, is_given=True) for name in meanings_of(runs).defined]
     given = [outcome for outcome in given if outcome.name in known]

@@ -21,6 +21,7 @@ from quorumlab.sim_core.analysis.intervals import (
 )
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, records_where
 from quorumlab.sim_core.analysis.run_warnings import are_copies, run_doubts, run_warnings
+from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.analysis.stored_runs import Execution, run_records, shared_units
 from quorumlab.sim_core.analysis.units import Units
 from quorumlab.sim_core.metrics.meanings import Definition
@@ -83,10 +84,6 @@ class ExperimentResults:
 
     def with_outcomes(self) -> ExperimentResults:
         """Return the results for an answer, in which each metric has the outcomes that suit it."""
-        from quorumlab.sim_core.analysis.stored_outcomes import (
-            with_stored_outcomes,  # needs `quorumlab[all]`
-        )
-
         records = with_stored_outcomes(self._ledger, self.records)
         added = point_intervals(records, self.labels, meanings_of(records).added)
         points = [

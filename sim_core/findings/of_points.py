@@ -39,6 +39,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.interventions import change_steps
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, records_where
+from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts.sections import Section
@@ -57,13 +58,12 @@ from quorumlab.sim_core.findings.terms import (
     point_term,
     result_term,
 )
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.text.escaping import for_file
 
-if TYPE_CHECKING:  # they need `quorumlab[all]`
+if TYPE_CHECKING:  # slow to import
     from quorumlab.sim_core.findings.charts.views import Views
-    from quorumlab.sim_core.ledger.store import Ledger
-
 MAX_STATEMENTS = 12
 MAX_LEADING = 4
 FEW_ROWS = 12
@@ -100,10 +100,6 @@ def compared(
         UserError: a point or a metric is unknown.
     """
     if question.leaves_outcomes_open and not meanings_of(records).outcomes:
-        from quorumlab.sim_core.analysis.stored_outcomes import (
-            with_stored_outcomes,  # needs `quorumlab[all]`
-        )
-
         records = with_stored_outcomes(ledger, records)
         intervals = ()
     if question.where:  # after the choice of outcomes, so that all slices share them

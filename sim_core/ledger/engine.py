@@ -47,6 +47,7 @@ from quorumlab.sim_core.ledger.sqlite_files import (
 )
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.ledger.tables import HEAD
+from quorumlab.sim_core.system.extras import expect_installed
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
 from quorumlab.sim_core.system.machine.paths import sqlite_uri
@@ -274,6 +275,7 @@ def _set_clock(connection: Connection, seconds: float | None) -> None:
 
 
 def _postgres_engine(settings: PostgresLedger) -> Engine:
+    expect_installed("psycopg", "a ledger in PostgreSQL")
     engine = create_engine(
         make_url(postgres_url(settings)).set(drivername="postgresql+psycopg"),
         json_serializer=settings_as_json,

@@ -26,7 +26,7 @@ from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
 
-if TYPE_CHECKING:  # the package without extras reads results, but cannot make a plan
+if TYPE_CHECKING:
     from quorumlab.sim_core.runs.plan import Point
 
 KEEP = object()

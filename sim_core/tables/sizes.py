@@ -68,7 +68,7 @@ def check_parquet(content: bytes, max_rows: int | None = None) -> None:
     Raises:
         UserError: it is too large.
     """
-    from pyarrow.parquet import read_metadata  # not in the small installation
+    from pyarrow.parquet import read_metadata  # slow to import
 
     table = read_metadata(io.BytesIO(content))
     check_rows(table.num_rows, max_rows)

@@ -174,7 +174,7 @@ def for_json(value: Any) -> Any:
 
 def yaml_text(values: Mapping[str, Any]) -> str:
     """Return plain values as YAML. Unlike OmegaConf's writer, it takes `${` for text."""
-    import yaml  # type: ignore[import-untyped]  # not in the small installation
+    import yaml  # type: ignore[import-untyped]  # slow to import
 
     class Dumper(yaml.SafeDumper):  # type: ignore[misc]
         """Also quotes texts like 1e3, which other readers take for numbers."""

@@ -25,7 +25,7 @@ def with_raw_infinity(value: Any) -> Any:
     b'{"beds":[10,-1e999]}'
     """
     if isinstance(value, float) and math.isinf(value):
-        from msgspec import Raw  # not in the small installation
+        from msgspec import Raw  # slow to import
 
         return Raw(b"1e999" if value > 0 else b"-1e999")
     if isinstance(value, dict):

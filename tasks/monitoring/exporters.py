@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 from wsgiref.types import StartResponse, WSGIEnvironment
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.system.extras import expect_installed
 
 if TYPE_CHECKING:
     from opentelemetry.context import Context
@@ -139,26 +140,26 @@ def push(gateway: str, experiment: str, rows: Callable[[], Iterable[Row]]) -> No
         LOG.warning("cannot send metrics to the push gateway: %s", error)
 
 
+def _endpoint_variables() -> list[str]:
+    return [name for name in VARIABLES if os.environ.get(name)]
+
+
+def expect_trace_exporter() -> None:
+    """Refuse an endpoint for traces in the environment, if the exporter is not installed."""
+    for name in _endpoint_variables():
+        expect_installed("opentelemetry-exporter-otlp-proto-http", f"the variable {name}")
+
+
 class Traces:
     """Sends spans to the OTLP endpoint set in the environment, if any."""
 
     def __init__(self, *, enabled: bool) -> None:
-        """Start the exporter if traces are enabled and an endpoint is set.
-
-        Raises:
-            ConfigurationError: an endpoint is set, but the exporter is not installed.
-        """
+        """Start the exporter if traces are enabled and an endpoint is set."""
         self._provider = None
         self._context: Context | None = None
-        if not enabled or not any(os.environ.get(name) for name in VARIABLES):
+        if not (enabled and _endpoint_variables()):
             return
-        try:
-            from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
-        except ImportError as error:
-            raise ConfigurationError(
-                f"{VARIABLES[0]} is set, but the exporter of traces is not installed. Install it with "
-                "pip install 'quorumlab[all]', or unset the variable"
-            ) from error
+        from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
         from opentelemetry.sdk.resources import Resource
         from opentelemetry.sdk.trace import TracerProvider
         from opentelemetry.sdk.trace.export import BatchSpanProcessor

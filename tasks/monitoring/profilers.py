@@ -15,16 +15,15 @@ import tracemalloc
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import replace
-from importlib.util import find_spec
 from itertools import groupby
 from pathlib import Path
 
 from quorumlab.sim_core.config import ProfileKind
-from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.simulation import RemoteObject
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.watch import Watch
+from quorumlab.sim_core.system.extras import expect_installed
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.monitoring.logs import logged
 
@@ -40,6 +39,12 @@ OWN = [
 """Filters that exclude the profiler's own allocations."""
 
 
+def expect_profiler(kind: ProfileKind) -> None:
+    """Refuse a kind of profile whose library is not installed."""
+    if kind in LIBRARIES:
+        expect_installed(LIBRARIES[kind], f"a {kind} profile")
+
+
 def with_profiler(spec: RunSpec, kind: ProfileKind) -> RunSpec:
     """Return a copy of the run with a profiler enabled, and with a time limit ten times as long.
 
@@ -48,11 +53,7 @@ def with_profiler(spec: RunSpec, kind: ProfileKind) -> RunSpec:
     """
     if kind == "off":
         return spec
-    library = LIBRARIES.get(kind)
-    if library is not None and find_spec(library) is None:
-        raise ConfigurationError(
-            f"{library} is not installed. Install it with: pip install 'quorumlab[all]'"
-        )
+    expect_profiler(kind)
     return replace(spec, profile=kind, max_seconds=SLOWDOWN * spec.max_seconds)
 
 

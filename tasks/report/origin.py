@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.prose import values_as_text
+from quorumlab.sim_core.ledger.row_checks import how_it_runs
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
@@ -94,8 +95,6 @@ def origin_of(
         versions: The model versions of the runs. Defaults to the version stored with the
             experiment.
     """
-    from quorumlab.sim_core.ledger.row_checks import how_it_runs  # needs `quorumlab[all]`
-
     seeds = config.experiment.seeds
     return Origin(
         experiment.name,

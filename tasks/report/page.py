@@ -42,7 +42,7 @@ from quorumlab.tasks.report.methods import Methods, methods_of
 from quorumlab.tasks.report.origin import Origin, origin_of
 from quorumlab.tasks.report.templates import FOLDER, template
 
-if TYPE_CHECKING:  # they are slow to import, or need `quorumlab[all]`
+if TYPE_CHECKING:  # they are slow to import
     from quorumlab.sim_core.findings.charts.gallery import Gallery
     from quorumlab.sim_core.findings.charts.theme import Drawing
     from quorumlab.sim_core.ledger.tables import Experiment

@@ -111,12 +111,7 @@ def __getattr__(name: str) -> Any:
     home = next((module for module, names in _HOMES.items() if name in names), None)
     if home is None:
         raise AttributeError(f"module 'quorumlab' has no attribute {name!r}")
-    if not home.startswith("flows"):  # the nodes of a cluster do not get `flows`
-        return getattr(import_module(f"quorumlab.{home}"), name)
-    from quorumlab.flows.extras import explain_missing_extra
-
-    with explain_missing_extra(f"quorumlab.{name}"):
-        return getattr(import_module(f"quorumlab.{home}"), name)
+    return getattr(import_module(f"quorumlab.{home}"), name)
 
 
 def __dir__() -> list[str]:

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rich.console import Console
 
@@ -16,13 +16,21 @@ from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
+from quorumlab.sim_core.analysis.named_outcomes import shared_outcomes
 from quorumlab.sim_core.analysis.records import records_where
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
 from quorumlab.sim_core.analysis.run_warnings import run_doubts
+from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.in_detail import in_detail
 from quorumlab.sim_core.findings.of_points import compared
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.counts import model_versions
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.methods.choice import questions_of
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.metrics.meanings import directed, merged
 from quorumlab.sim_core.model_interface.lengths import OPEN
@@ -30,10 +38,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.slices import Where
 from quorumlab.sim_core.text.messages import listed
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.ledger.store import Ledger
-    from quorumlab.tasks.report.origin import Origin
+from quorumlab.tasks.report.origin import Origin, origin_of
 
 OTHER_VERSION = "other-version"
 
@@ -84,16 +89,6 @@ def compare_experiments(
         UserError: an experiment, point or metric is unknown, the versions of the model differ, or
             there is nothing to compare.
     """
-    # Imported here, because `parse_smallest` works without `quorumlab[all]`.
-    from quorumlab.sim_core.analysis.named_outcomes import shared_outcomes
-    from quorumlab.sim_core.analysis.series import expect_named, with_expressions
-    from quorumlab.sim_core.ledger.access import find_experiment
-    from quorumlab.sim_core.ledger.counts import model_versions
-    from quorumlab.sim_core.ledger.row_checks import readable_config
-    from quorumlab.sim_core.methods.choice import questions_of
-    from quorumlab.sim_core.methods.history import History
-    from quorumlab.tasks.report.origin import origin_of
-
     names = list(dict.fromkeys(names))
     metadata: list[dict[str, Any]] = []
     origins: list[Origin] = []

@@ -1,4 +1,4 @@
-"""The `compare` command for tables from other programs. It works without `quorumlab[all]`."""
+"""The `compare` command for tables from other programs."""
 
 from __future__ import annotations
 
@@ -139,15 +139,9 @@ def _filter_runs(table: TableResults, where: Where) -> TableResults:
 def _write_page(
     source: str, table: TableResults, findings: Findings, notes: Sequence[str], file: Path
 ) -> None:
+    from quorumlab.sim_core.findings.charts.gallery import render  # slow
     from quorumlab.tasks.report.page import ReportData, write_report
 
-    try:
-        from quorumlab.sim_core.findings.charts.gallery import render
-
-        pictures = render(findings.charts(lambda _: ()))
-    except ModuleNotFoundError:
-        missing = "Charts need more packages: pip install 'quorumlab[all]'"
-        findings = replace(findings, footnotes=[missing])
-        pictures = {}
+    pictures = render(findings.charts(lambda _: ()))
     subject = ReportData(Path(source).name, [], table.labels, table.runs, findings, reading=notes)
     write_report(subject, pictures, file)

@@ -30,7 +30,6 @@ import numpy as np
 from quorumlab.sim_core.analysis.designs import draw_unit_cube
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.config.factors import Bounded, Range, values_at
-from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.search.trials import Aim, Row, Trial
 
@@ -150,9 +149,6 @@ def propose(
 
     The result is determined by the trials so far and the experiment's seed.
     `is_possible` returns whether a row is a valid configuration.
-
-    Raises:
-        ConfigurationError: Optuna is needed and not installed.
     """
     seen = {identity(trial.row) for trial in trials}
 
@@ -237,18 +233,9 @@ def _distributions(optuna: Any, space: Space) -> dict[str, Any]:
 
 @contextmanager
 def quiet_optuna() -> Iterator[Any]:
-    """Import Optuna, without its log messages.
+    """Import Optuna, without its log messages."""
+    import optuna
 
-    Raises:
-        ConfigurationError: it is not installed.
-    """
-    try:
-        import optuna
-    except ImportError as error:
-        raise ConfigurationError(
-            f"quorumlab optimise needs the package optuna, which cannot be imported ({error}): "
-            "install it (pip install optuna)"
-        ) from error
     before = optuna.logging.get_verbosity()
     optuna.logging.set_verbosity(optuna.logging.ERROR)
     try:

@@ -1,6 +1,6 @@
 """What this host offers: its system, its processors and its memory.
 
-This module loads without `quorumlab[all]`, so functions import psutil themselves.
+Every command loads this module at its start, so functions import psutil themselves.
 """
 
 from __future__ import annotations

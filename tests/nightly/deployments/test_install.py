@@ -58,7 +58,7 @@ def test_libraries_stay_and_a_sweep_goes_through_every_service(shell, wheel, sou
     frozen = shell.run(f"""
         {ACTIVATE}
         pip uninstall --quiet --yes quorumlab
-        pip install --quiet "quorumlab[all] @ {url}"
+        pip install --quiet "quorumlab @ {url}"
         pip check
         pip freeze
     """)

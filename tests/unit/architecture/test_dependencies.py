@@ -14,10 +14,17 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 from packaging.version import Version
 
+from quorumlab.sim_core.system.extras import EXTRAS
 from tests.support.docs.pages import ROOT
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-DECLARED = [*map(Requirement, PROJECT["dependencies"] + PROJECT["optional-dependencies"]["all"])]
+OPTIONAL = {
+    Requirement(line): extra
+    for extra, lines in PROJECT["optional-dependencies"].items()
+    for line in lines
+    if extra != "all"
+}
+DECLARED = [*map(Requirement, PROJECT["dependencies"]), *OPTIONAL]
 SOURCES = ("flows", "tasks", "sim_core", "deployments/dashboard", "deployments/package")
 USERS_PYTHON = ROOT / "sim_core/user_models/model_process"
 """Its code imports the libraries of a user's model, from the user's environment."""
@@ -25,6 +32,7 @@ NOT_IMPORTED = {
     "pip": "Ray runs it",
     "psycopg": "SQLAlchemy loads it",
     "py-spy": "`profile` runs it",
+    "python-socks": "Prefect's websockets load it behind a SOCKS proxy",
     "seaborn": "users' figure functions import it",
     "whenever": "Prefect's scheduler needs a newer version than Prefect declares",
 }
@@ -71,6 +79,12 @@ def test_what_is_imported_is_declared() -> None:
 def test_what_is_declared_is_imported() -> None:
     unused = {each.name for each in DECLARED}.difference(*imports().values())
     assert unused == set(NOT_IMPORTED)
+
+
+def test_errors_name_the_extra_that_has_the_package_and_all_has_every_extra() -> None:
+    assert {each.name: extra for each, extra in OPTIONAL.items()} == EXTRAS
+    (everything,) = map(Requirement, PROJECT["optional-dependencies"]["all"])
+    assert everything.extras == set(OPTIONAL.values())
 
 
 def test_private_imports_are_known() -> None:

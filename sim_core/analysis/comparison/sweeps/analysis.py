@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from importlib.util import find_spec
 from itertools import islice
 
 import numpy as np
@@ -55,8 +54,6 @@ def sweep_of(
     """
     columns = [column for column in columns if column.finite]
     if not any(column.outcome for column in columns):
-        return None
-    if not layout.is_grid and not find_spec("sklearn"):  # scikit-learn is part of `quorumlab[all]`
         return None
     grid = Grid(layout)
     responses = list[Response]()

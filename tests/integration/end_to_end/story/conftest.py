@@ -1,4 +1,4 @@
-"""A project that `quorumlab init` has made, with quorumlab installed from its wheel."""
+"""A project that `quorumlab init` has made, with quorumlab installed from its wheel, without extras."""
 
 import os
 import subprocess
@@ -27,7 +27,7 @@ def project(wheel, tmp_path_factory):
 
 def new_project(wheel, tmp_path_factory):
     """Yield the program in a new project, which is committed to git. The installation must not change."""
-    program = install(wheel, tmp_path_factory.mktemp("story"), "all")
+    program = install(wheel, tmp_path_factory.mktemp("story"))
     before = installed_files(program)
     done = program.run("init", "fishery")
     assert done.returncode == 0, done.stderr

@@ -7,10 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from quorumlab.sim_core.config import ProfileKind
-from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.batch import Attachment, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.tasks.monitoring import profilers
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers, with_profiler
 from tests.support.faults import fault_points
 
@@ -41,11 +39,3 @@ def test_profile_names_the_culprit_and_changes_no_result(
     reports = {item.name: item.content.decode() for item in items if isinstance(item, Attachment)}
     for culprit in culprits:
         assert culprit in reports[report]
-
-
-def test_missing_profiler_is_named(
-    make_spec: Callable[..., RunSpec], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(profilers, "find_spec", lambda _: None)
-    with pytest.raises(ConfigurationError, match=r"memray.*quorumlab\[all\]"):
-        with_profiler(make_spec(), "memory")
