@@ -277,9 +277,11 @@ class RunInputs:
         return any(file in sources and stamp_of(file) != sources[file] for file in files)
 
     def _named_and_not_written(self, written: set[Path]) -> Iterator[tuple[str, str]]:
+        targets = {path.resolve() for path in written} if self._named else set()
         for name, before in self._named.items():
             path = absolute(name, self._start)
-            outputs = [p for p in written if p.is_relative_to(path) or p.match(str(path))]
+            # A link gives an output two names, and the model may use either.
+            outputs = _among(written, path) or _among(targets, path.resolve())
             if not outputs:
                 is_stale = not os.path.isabs(name) and self._is_stale(path)
                 yield name, before if fingerprint(path) == before and not is_stale else UNSTEADY
@@ -287,6 +289,11 @@ class RunInputs:
                 for suffix in {*READ_UNOBSERVED} - {output.suffix for output in outputs}:
                     if (found := fingerprint(path / "**" / f"*{suffix}")) != MISSING:
                         yield f"{name}/**/*{suffix}", found
+
+
+def _among(files: Iterable[Path], place: Path) -> list[Path]:
+    """Return the files that are at a path, below it, or match it as a pattern."""
+    return [file for file in files if file.is_relative_to(place) or file.match(str(place))]
 
 
 def _patterns_like(name: Path, folder: Path, written: set[Path]) -> list[str]:

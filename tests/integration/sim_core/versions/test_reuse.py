@@ -303,6 +303,17 @@ def test_many_outputs_do_not_make_a_project_huge(monkeypatch):
     assert [results(*model)[1] for _ in range(2)] == [0, 4]
 
 
+@pytest.mark.parametrize(("named", "written"), [("today", "today"), ("today", "monday")])
+def test_output_behind_a_link_is_no_input_of_a_huge_project(monkeypatch, named, written):
+    monkeypatch.setattr("quorumlab.sim_core.versions.freeze.MAX_FILES", 3)
+    script = f'ls results/{named} >/dev/null; echo 1 > "results/{written}/$1.txt"; echo result: 1'
+    write({f"other/{n}.csv": "1" for n in range(5)})
+    write({"results/monday/kept.txt": "", "m.sh": script})
+    Path("results/today").symlink_to("monday")
+    assert results("sh m.sh {seed}", "experiment.name=e") == ([1], 0)
+    assert results("sh m.sh {seed}", "experiment.name=e", TWO) == ([1, 1], 1)
+
+
 def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
     code = "def f():\n n = int(open('n').read())\n open('n', 'w').write(str(n + 1))\n return n"
     write({"m.py": code, "n": "1", ".gitignore": "n"})
