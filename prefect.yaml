@@ -2,8 +2,7 @@
 # `quorumlab up` registers them. With your own server, run:
 #   python -m quorumlab.flows.services.register      (work pool, deployments, crash detection)
 #   prefect worker start --pool quorumlab
-# Each flow's module in flows/deployed defines its form. The entry points leave out that folder,
-# because registered deployments and users' own files name them so. How-to: docs/guides/services.md
+# Each flow's signature defines its form. How-to: docs/guides/services.md
 name: quorumlab
 prefect-version: 3.10.0
 

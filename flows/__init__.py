@@ -6,7 +6,8 @@ all runs of a workspace. The *driver* is the process of the command: it plans th
 the ledger, while *workers* simulate.
 
 A study can be started from four entry points: `cli` (the command line), `python` (scripts and
-notebooks), `deployed` (Prefect's forms and schedules) and `slurm` (jobs). These are the steps of
+notebooks), `deployed` (Prefect's forms and schedules; it lists the modules here that hold their
+flows) and `slurm` (jobs). These are the steps of
 `quorumlab run -m --model shop.py:run parameters.tills=1,2,3`:
 
 1. `cli.experiments` reads the arguments, and `head_start` starts the slow child processes early.

@@ -47,13 +47,13 @@ from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
 from quorumlab.sim_core.system.folders import temporary
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.versions.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files
+from quorumlab.tasks.result_folder import ResultFolder
 
 REPORT = "clean-up.json"
 """The file that records the time and result of the last clean-up."""

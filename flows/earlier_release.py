@@ -24,7 +24,7 @@ from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.releases import is_before_0_8
+from quorumlab.sim_core.ledger.earlier.releases import is_before_0_8
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment

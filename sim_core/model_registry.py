@@ -24,7 +24,6 @@ from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
 from typing import Any, NoReturn
 
-from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
@@ -50,12 +49,14 @@ from quorumlab.sim_core.model_interface.model import ENTRY_POINTS, Model
 from quorumlab.sim_core.schema import ModelSettings, StepsSection
 from quorumlab.sim_core.text.messages import expect_known, listed
 
+BUILT_IN = "network"
+"""The name of the built-in model, which settings get if they name no model."""
 NETWORK = "quorumlab.sim_core.built_in.adapter.model:NETWORK"
 NETWORK_ENTRIES = "quorumlab.sim_core.built_in.engine.entries"
 EXTERNAL = "quorumlab.sim_core.user_models.model:EXTERNAL"
 MODELS = {
     name: EntryPoint(name, place, ENTRY_POINTS)
-    for name, place in {"network": NETWORK, "external": EXTERNAL}.items()
+    for name, place in {BUILT_IN: NETWORK, "external": EXTERNAL}.items()
 }
 """Built-in models, imported on first use."""
 loaded: dict[str, Model] = {}
@@ -130,8 +131,7 @@ def experiment_config(values: dict[str, Any]) -> ExperimentConfig:
     Raises:
         ConfigurationError: a setting is invalid.
     """
-    values = translate_settings(values)
-    return validated(load_model(str(values.get("model", FIRST_MODEL))).experiment, values)
+    return validated(load_model(str(values.get("model", BUILT_IN))).experiment, values)
 
 
 def point_names(configs: Iterable[Mapping[str, Any]]) -> PointNames:

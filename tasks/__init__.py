@@ -23,5 +23,6 @@ for all 100.
 `child_process` starts workers and quorumlab's other child processes, as forks if possible
 (`fork_servers`). `prepared_pool` provides child processes that call slow libraries. `monitoring`
 collects logs and measures resource usage. `service_processes` finds the services of `quorumlab up`,
-and `service_tokens` logs in to them.
+and `service_tokens` logs in to them. `result_folder` keeps the stages from overwriting a result
+that the user has edited.
 """

@@ -21,6 +21,7 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import Presence, present
+from quorumlab.sim_core.ledger.location import remember_ledger
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -28,7 +29,7 @@ from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.system.folders import temporary
-from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace, remember_ledger
+from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry

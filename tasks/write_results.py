@@ -21,13 +21,12 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.compat.result_files import keep_first_optimisation
 from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.findings.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
+from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.runs.records.stored import descriptions
-from quorumlab.sim_core.system.folders.result_folder import PAGE, VERDICT, ResultFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.escaping import yaml_text
@@ -41,6 +40,7 @@ from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
 from quorumlab.tasks.report.study_figures import RECORD as OF_FIGURES
 from quorumlab.tasks.report.study_figures import draw_figures
+from quorumlab.tasks.result_folder import PAGE, VERDICT, ResultFolder
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 

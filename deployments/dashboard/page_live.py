@@ -19,9 +19,9 @@ from quorumlab.sim_core.ledger.run_queries import HAS_ERROR, count_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_row import ENDED, State
-from quorumlab.sim_core.system.folders.result_folder import PAGE
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
+from quorumlab.tasks.result_folder import PAGE
 from quorumlab.tasks.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import IN_PREFECT
 

@@ -15,10 +15,11 @@ from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
 from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, OWN_COLUMNS
+from quorumlab.sim_core.ledger.location import read_ledger_settings
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.system.folders.workspace import existing_workspace, read_ledger_settings
+from quorumlab.sim_core.system.folders.workspace import existing_workspace
 
 USES = EXPERIMENT_RUNS.c
 

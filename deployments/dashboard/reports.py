@@ -13,12 +13,12 @@ from quorumlab.dashboard.components import workspace
 from quorumlab.dashboard.pacing import Pacer
 from quorumlab.dashboard.queries import open_ledger
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.system.folders.result_folder import PAGE
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.history.night_pages import verdict_in
 from quorumlab.tasks.history.night_verdict import FILE
 from quorumlab.tasks.report.so_far import SoFar
+from quorumlab.tasks.result_folder import PAGE
 
 MAX_RUNS = 100_000
 HEIGHT = 1_000

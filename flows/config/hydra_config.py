@@ -53,7 +53,6 @@ from quorumlab.flows.config.project_files import (
 from quorumlab.flows.config.search_path import CONF, files_of
 from quorumlab.flows.config.variables import explained_copying, take_variables
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
-from quorumlab.sim_core.compat.keys import allow_old_key
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.arithmetic import FormulaError
 from quorumlab.sim_core.model_interface.lengths import STEPS, tied_parameter
@@ -79,6 +78,10 @@ OPEN_SECTION = re.compile(
     r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
 """Sections whose keys Hydra does not know, because users choose them or the default is null."""
+NOT_IN_CONF = re.compile(
+    r"experiment(\.|=\{(.*,)?\s*)title\s*[=:]|optimise(\.|=\{(.*,)?\s*)choices\s*[=:.]"
+)
+"""An override of a setting that `conf/` leaves out, because quorumlab usually fills it in."""
 _now_values: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
 _cached_files: list[object] = []
@@ -282,8 +285,13 @@ def adding_parameters(overrides: Sequence[str]) -> list[str]:
 
     >>> adding_parameters(["parameters.wolves=10", "model=external"])
     ['++parameters.wolves=10', 'model=external']
+    >>> adding_parameters(["experiment.title=a", "experiment={seed: 1, title: a}", "experiment.seed=1"])
+    ['++experiment.title=a', '++experiment={seed: 1, title: a}', 'experiment.seed=1']
     """
-    return [f"++{w.lstrip('+')}" if OPEN_SECTION.match(w) else allow_old_key(w) for w in overrides]
+    return [
+        f"++{word.lstrip('+')}" if OPEN_SECTION.match(word) or NOT_IN_CONF.match(word) else word
+        for word in overrides
+    ]
 
 
 def _set_plain_value(values: Values, override: str) -> bool:

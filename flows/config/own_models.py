@@ -7,9 +7,8 @@ from collections.abc import Sequence
 
 from quorumlab.flows.config.overrides import choices_of
 from quorumlab.flows.config.search_path import CONF, files_of
-from quorumlab.sim_core.compat.keys import FIRST_MODEL
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.model_registry import BUILT_IN, model_names
 
 
 def registered_models() -> list[str]:
@@ -32,5 +31,5 @@ def warn_of_other_model(config: ExperimentConfig, overrides: Sequence[str]) -> N
     """Warn if the command falls back to the built-in model although the project has a model."""
     keys = {word.lstrip("+").partition("=")[0].partition(".")[0] for word in overrides}
     network_keys = {"model", "study", *config.settings.model_fields} - {"simulation"}
-    if config.model == FIRST_MODEL and keys.isdisjoint(network_keys) and registered_models():
+    if config.model == BUILT_IN and keys.isdisjoint(network_keys) and registered_models():
         print(f"quorumlab: this runs the built-in model. {how_to_choose()}", file=sys.stderr)

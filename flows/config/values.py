@@ -1,7 +1,7 @@
 """Turn Hydra's composition into the values of one configuration.
 
-`read_values` returns the values from the files and overrides, with old keys translated and the
-user's interpolation variables removed. It does not start the model. `load_values` then lets the
+`read_values` returns the values from the files and overrides, with the user's
+interpolation variables removed. It does not start the model. `load_values` then lets the
 model complete those values. That step takes a snapshot of the user's project and briefly tests the
 model.
 """
@@ -37,14 +37,13 @@ from quorumlab.flows.config.own_models import how_to_choose
 from quorumlab.flows.config.project_files import BASE, files_read, unreadable
 from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
 from quorumlab.flows.config.sweeps import expand, key_of
-from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config.figures import SECTION as FIGURES
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
-from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
+from quorumlab.sim_core.model_registry import BUILT_IN, MODELS, load_model, loaded, model_names
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, Values, is_within, part_at, sources_in
 from quorumlab.sim_core.runs.formulas import is_arithmetic
 from quorumlab.sim_core.runs.plan import Point
@@ -124,7 +123,6 @@ def read_values(
     for word in overrides:
         if isinstance(word, Given):
             set_key(values, word.key, word.value)
-    values = translate_settings(values)
     study = values.pop("points", None) or {}
     _drop_variables(values, config_name, overrides)
     section = values.get("experiment")
@@ -206,11 +204,11 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
                 f"or refer to its values as ${{{key}.KEY}}",
                 key=key,
             )
-        elif key in ("parameters", "metrics") and values["model"] == FIRST_MODEL:
+        elif key in ("parameters", "metrics") and values["model"] == BUILT_IN:
             raise ConfigurationError(
                 "the built-in model has no such section", key=key, advice=how_to_choose()
             )
-        elif key == "program" and values["model"] == FIRST_MODEL:
+        elif key == "program" and values["model"] == BUILT_IN:
             raise ConfigurationError(
                 "the built-in model has no such key",
                 key=key,

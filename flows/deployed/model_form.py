@@ -38,6 +38,14 @@ from quorumlab.flows.config.registered import (
     registered_models,
     registration,
 )
+from quorumlab.flows.deployed.field_types import (
+    MANY,
+    MAX_STEPS,
+    Replicates,
+    Seed,
+    Seeds,
+    Word,
+)
 from quorumlab.flows.deployed.form_fields import (
     NAME_FIELD,
     FormField,
@@ -45,14 +53,6 @@ from quorumlab.flows.deployed.form_fields import (
     field_name,
     flow_with_fields,
     with_settings,
-)
-from quorumlab.flows.deployed.sweep import (
-    MANY,
-    MAX_STEPS,
-    Replicates,
-    Seed,
-    Seeds,
-    Word,
 )
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.model_interface.lengths import OPEN

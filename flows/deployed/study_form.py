@@ -51,6 +51,7 @@ from quorumlab.flows.config.study_sweeps import (
     overrides_for,
     read_lines,
 )
+from quorumlab.flows.deployed.field_types import MAX_REPLICATES, MAX_STEPS, MAX_VALUES, Word
 from quorumlab.flows.deployed.form_fields import (
     NAME_FIELD,
     FormField,
@@ -59,7 +60,6 @@ from quorumlab.flows.deployed.form_fields import (
     flow_with_fields,
     with_settings,
 )
-from quorumlab.flows.deployed.sweep import MAX_REPLICATES, MAX_STEPS, MAX_VALUES, Word
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError

@@ -32,6 +32,7 @@ from quorumlab.flows.job_choice import JOBS
 from quorumlab.flows.slurm import client
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
+from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.system.folders.workspace import write_whole
@@ -137,8 +138,9 @@ class Job:
     def study(self) -> tuple[ExperimentConfig, list[Point]]:
         """Return the configuration and the points that were passed to `store`."""
         stored = self.stored()
-        config = experiment_config(stored["config"] | {"workspace": self.workspace})
-        return config, [Point(**point) for point in stored["points"]]
+        config = upgrade_settings(stored["config"], stored["config"]["model"])
+        points = [Point(**point) for point in stored["points"]]
+        return experiment_config(config | {"workspace": self.workspace}), points
 
     def stored(self) -> dict[str, Any]:
         """Return the stored settings and points as plain values."""

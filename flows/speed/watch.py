@@ -13,7 +13,7 @@ the point's new reference in three cases: the point is faster, the point has bee
 slower, or only data files have changed, which makes the workload different.
 
 A slowdown does not fail a scheduled experiment, because the option `fail_on_worse`
-(`flows/deployed/study.py`) covered only results when it was released.
+(`flows/study.py`) covered only results when it was released.
 """
 
 from __future__ import annotations
@@ -43,7 +43,6 @@ from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed, shortened
@@ -54,6 +53,7 @@ from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.version import Version
 from quorumlab.tasks.history.nights import SPEED_FOLDER, Night
 from quorumlab.tasks.read_table import ENDINGS
+from quorumlab.tasks.result_folder import ResultFolder
 
 MAX_POINTS = 8
 """The maximum number of timed points. They are spread evenly from the first to the last."""

@@ -22,12 +22,12 @@ from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
 from quorumlab.sim_core.runs.slices import factor_names, full_name
-from quorumlab.sim_core.system.folders.result_folder import PAGE
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.result_folder import PAGE
 from quorumlab.tasks.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import REPORT, Session
 

@@ -9,7 +9,7 @@ from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_random
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.interventions import intervention_doubts
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.compat.plain_warnings import as_doubts
+from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubts
 from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt, merged

@@ -25,14 +25,14 @@ from quorumlab.sim_core.analysis.records import PointOrigin, RunRecord
 from quorumlab.sim_core.analysis.run_formulas import arithmetic_in
 from quorumlab.sim_core.analysis.state_counts import with_all_states
 from quorumlab.sim_core.analysis.units import UNITS, Scales, Units, common_units, converted
-from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.config.outcomes import definitions_in
 from quorumlab.sim_core.config.titles import SECTION as TITLES
-from quorumlab.sim_core.ledger.releases import EARLIER_RELEASE, is_before_0_8
+from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubt
+from quorumlab.sim_core.ledger.earlier.releases import EARLIER_RELEASE, is_before_0_8
 from quorumlab.sim_core.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, directed, from_json

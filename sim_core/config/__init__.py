@@ -16,8 +16,8 @@ validate them, so this package needs no Hydra.
 
 The docstring of a field is its text in docs/reference/configuration.md and in Prefect's forms. After
 an edit, run `docs/write_configuration.py`. A field marked `readOnly` is filled in by quorumlab, and
-is not on that page. `schema.py` explains `Added`, and `compat/keys.py` has the keys that were
-renamed or removed.
+is not on that page. `schema.py` explains `Added`, and `ledger/earlier/settings.py` has the keys
+that stored experiments may have under another name.
 """
 
 from quorumlab.sim_core.config.experiment import AdaptationConfig as AdaptationConfig

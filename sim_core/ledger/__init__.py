@@ -17,7 +17,8 @@ Its terms, with the tables of `tables`:
 
 Where each thing is decided, in the order of events:
 
-    open the database            access, engine, sqlite_files, sqlite_urls, migrations/; retries: transactions
+    open the database            access, location, engine, sqlite_files, sqlite_urls; retries: transactions
+    open what is older           migrations/, earlier/
     one command per experiment   experiment_locks
     register the planned runs    store, links
     reuse, resume or start anew  choice, from what attempts has read

@@ -10,15 +10,12 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.ledger.location import read_ledger_settings
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.system.folders.workspace import (
-    Workspace,
-    existing_workspace,
-    read_ledger_settings,
-)
+from quorumlab.sim_core.system.folders.workspace import Workspace, existing_workspace
 
 
 @contextmanager

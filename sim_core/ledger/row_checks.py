@@ -13,11 +13,11 @@ from typing import Annotated, Any
 import msgspec
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
-from quorumlab.sim_core.compat.keys import FIRST_MODEL, upgrade_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, PluginError
+from quorumlab.sim_core.ledger.earlier.settings import FIRST_MODEL, upgrade_settings
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.meanings import from_json
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries

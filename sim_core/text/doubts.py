@@ -8,7 +8,7 @@ A thousand runs may give the same warning about different metrics. As sentences,
 merged by guessing which words are names. A `Doubt` keeps its cause, its wording and its subjects
 apart, so `merged` can make one warning of them: "a is late. Likewise for b, c."
 
-Earlier releases stored warnings as sentences. `compat/plain_warnings.py` does the guessing for those.
+Earlier releases stored warnings as sentences. `ledger/earlier/plain_warnings.py` does the guessing for those.
 """
 
 from __future__ import annotations

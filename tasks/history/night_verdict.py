@@ -14,9 +14,9 @@ from quorumlab.sim_core.analysis.references import Held
 from quorumlab.sim_core.analysis.regression import NO_DIRECTION, NOT_RULED_OUT
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.metrics.outcomes import Outcome
-from quorumlab.sim_core.system.folders.result_folder import VERDICT
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.tasks.result_folder import VERDICT
 
 FILE = VERDICT
 FIGURE = "regression.png"

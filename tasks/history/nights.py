@@ -40,7 +40,6 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.meanings import Direction
 from quorumlab.sim_core.metrics.outcomes import Outcome
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.sim_core.text.messages import listed
@@ -59,6 +58,7 @@ from quorumlab.tasks.history.night_verdict import SPEED_FOLDER as SPEED_FOLDER
 from quorumlab.tasks.history.night_verdict import Night as Night
 from quorumlab.tasks.history.night_verdict import Status as Status
 from quorumlab.tasks.report.figure_functions import project_of
+from quorumlab.tasks.result_folder import ResultFolder
 
 
 def dated_names(title: str) -> Iterator[str]:

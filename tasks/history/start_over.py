@@ -11,11 +11,12 @@ from dataclasses import dataclass
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.keep_old import keep_old
+from quorumlab.sim_core.ledger.location import remember_ledger
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.system.folders.workspace import open_workspace, remember_ledger
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.tasks.history.name_use import Way, use_of_name
 
 

@@ -15,9 +15,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
-from quorumlab.sim_core.compat.keys import FIRST_MODEL
 from quorumlab.sim_core.config.experiment import CallersPlace, TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable
+from quorumlab.sim_core.ledger.earlier.settings import FIRST_MODEL
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment

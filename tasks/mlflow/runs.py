@@ -40,7 +40,6 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.records.stored import TABLES
-from quorumlab.sim_core.system.folders.result_folder import DATA_DOCS
 from quorumlab.sim_core.system.folders.temporary import HIDDEN
 from quorumlab.tasks.mlflow.additions import (
     NAME,
@@ -87,6 +86,7 @@ from quorumlab.tasks.mlflow.owner import (
     owner_of,
 )
 from quorumlab.tasks.mlflow.reminders import Reminder
+from quorumlab.tasks.result_folder import DATA_DOCS
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient

@@ -13,9 +13,9 @@ from typing import Any
 
 from quorumlab.sim_core.config.validation import OPERATORS
 from quorumlab.sim_core.ledger.validation_report import SuiteResult
-from quorumlab.sim_core.system.folders.result_folder import DATA_DOCS, ResultFolder
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.tasks.result_folder import DATA_DOCS, ResultFolder
 from quorumlab.tasks.validation.library import imported_quietly, new_context
 
 MARKUP = "<>&\"'$`\\{}[]*"

@@ -36,7 +36,6 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.project import project_folder
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.system.machine import shell
@@ -46,6 +45,7 @@ from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.origin import Origin, origin_of
+from quorumlab.tasks.result_folder import ResultFolder
 from quorumlab.tasks.write_results import RECORD
 
 

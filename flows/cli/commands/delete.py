@@ -33,12 +33,12 @@ from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.deleted_files import remove_files
 from quorumlab.tasks.mlflow.messenger import end_left_runs
+from quorumlab.tasks.result_folder import ResultFolder
 
 
 def delete_named(

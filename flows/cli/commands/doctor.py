@@ -32,17 +32,14 @@ from quorumlab.sim_core.errors import (
     WorkspaceError,
 )
 from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.location import read_ledger_settings
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of
 from quorumlab.sim_core.ledger.retention import damage, find_garbage, size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import HEAD, missing_parts
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.system.folders.workspace import (
-    Workspace,
-    read_ledger_settings,
-    usable_workspace,
-)
+from quorumlab.sim_core.system.folders.workspace import Workspace, usable_workspace
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.execution.shared_ray import find_shared_ray
 from quorumlab.tasks.monitoring.utilisation import here

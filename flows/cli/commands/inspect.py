@@ -53,12 +53,12 @@ from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_terminal, printable
 from quorumlab.tasks.report.json_files import reading_json
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
+from quorumlab.tasks.result_folder import ResultFolder
 
 MAX_LISTED = 20
 MAX_STATEMENTS = 5

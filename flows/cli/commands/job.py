@@ -38,6 +38,7 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.location import remember_ledger
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs
 from quorumlab.sim_core.ledger.snapshot import offering_snapshot
 from quorumlab.sim_core.ledger.store import Ledger
@@ -45,7 +46,7 @@ from quorumlab.sim_core.system.folders.host_lock import (
     locked_for_this_host,
     waiting_for_other_hosts,
 )
-from quorumlab.sim_core.system.folders.workspace import open_workspace, remember_ledger
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
 from quorumlab.tasks.service_processes import read_services
 from quorumlab.tasks.session import Session

@@ -50,6 +50,7 @@ from quorumlab.sim_core.errors import (
     UserError,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
+from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
 from quorumlab.sim_core.ledger.run_queries import (
     HAS_ENDED,
     IS_UNPUBLISHED,
@@ -155,7 +156,7 @@ def _experiment_of(parameters: dict[str, Any]) -> str | None:
     if isinstance(name := parameters.get("name"), str):
         return name
     try:
-        config = experiment_config(parameters["config"])
+        config = experiment_config(upgrade_settings(parameters["config"]))
         points = [Point(**point) for point in parameters.get("points") or []]
         return first_plan(config, points).name
     except (QuorumlabError, ValueError, TypeError, LookupError):

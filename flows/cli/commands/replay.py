@@ -29,10 +29,10 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.inspect import spec_of
 from quorumlab.flows.cli.commands.run import say_what_is_shared
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.earlier.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.run_queries import keys_that_begin_with

@@ -8,10 +8,10 @@ from rich.console import Console
 
 from quorumlab.flows.cli.commands.inspect import spec_of
 from quorumlab.flows.cli.commands.replay import as_today, find_run
-from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.earlier.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.metrics.names import own_name

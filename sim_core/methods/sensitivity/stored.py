@@ -16,9 +16,9 @@ from quorumlab.sim_core.analysis.designs import Design, make_design
 from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.compat.rounding import as_released
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.earlier.rounding import as_released
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.sensitivity.indices import (

@@ -4,7 +4,6 @@ The *project* is the user's folder with the model (`project`). The *workspace* h
 quorumlab keeps: the ledger, checkpoints, and a folder of results for each experiment (`workspace`).
 
     write a file so that a kill leaves no part of it    workspace.write_whole
-    never overwrite a result that the user has edited   result_folder
     temporary folders, and who removes them             temporary
     one host at a time in a SQLite workspace            host_lock
     tell a workspace from its copies                    workspace_identity

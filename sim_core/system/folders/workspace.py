@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import tempfile
@@ -13,15 +12,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO
 
-from pydantic import ValidationError
-
-from quorumlab.sim_core.compat.keys import upgrade_settings
-from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.files import reason_for, replace
-from quorumlab.sim_core.text.messages import describe_validation
 
 UNFINISHED = re.compile(
     r"(.*/)?\.quorumlab-[a-z0-9_]{8}\.unfinished"
@@ -133,42 +127,6 @@ def existing_workspace(folder: Path) -> Workspace:
             "or name the folder with --workspace or QUORUMLAB_WORKSPACE"
         )
     return workspace
-
-
-def remember_ledger(workspace: Workspace, settings: LedgerConfig) -> None:
-    """Save the PostgreSQL settings in a workspace, so that other commands find its ledger.
-
-    Raises:
-        WorkspaceError: its ledger is somewhere else already.
-    """
-    kept = read_ledger_settings(workspace)
-    if kept.kind != settings.kind and workspace.has_ledger:
-        raise WorkspaceError(
-            f"the ledger of workspace {workspace.folder} is kept in {kept.kind}: set "
-            f"ledger={kept.kind}, or choose another workspace"
-        )
-    if settings.kind == "postgresql":
-        write_whole(workspace.ledger_settings, settings.model_dump_json(indent=2))
-
-
-def read_ledger_settings(workspace: Workspace) -> LedgerConfig:
-    """Return the ledger settings of a workspace.
-
-    Raises:
-        WorkspaceError: the settings file is damaged.
-    """
-    path = workspace.ledger_settings
-    if not path.exists():
-        return SqliteLedger()
-    try:
-        stored = upgrade_settings({"ledger": json.loads(path.read_bytes())})
-        return PostgresLedger.model_validate(stored["ledger"])
-    except (OSError, ValueError, RecursionError) as error:
-        reason = describe_validation(error) if isinstance(error, ValidationError) else error
-        raise WorkspaceError(
-            f"{path} cannot be read: {reason}. Delete it, then run an experiment with "
-            "ledger=postgresql ledger.url=... to write it again"
-        ) from error
 
 
 @contextmanager

@@ -30,8 +30,8 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any
 
-from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
+from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubt
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import Replicate

@@ -29,8 +29,8 @@ CORE = {
     "tasks": "execution history mlflow mlflow.live monitoring prefect report validation",
     "sim_core": """
         analysis analysis.comparison analysis.comparison.sweeps analysis.uncertainty compat config
-        findings findings.charts findings.figures ledger ledger.migrations methods methods.sweep metrics
-        model_interface runs runs.records system system.folders system.machine text versions
+        findings findings.charts findings.figures ledger ledger.earlier ledger.migrations methods
+        methods.sweep metrics model_interface runs runs.records system system.folders system.machine text versions
         user_models user_models.detection user_models.trials user_models.model_process
         user_models.model_process.reading user_models.model_process.startup
         user_models.model_process.system

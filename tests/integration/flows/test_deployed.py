@@ -20,10 +20,10 @@ from sqlalchemy import text
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.search_path import CONF
-from quorumlab.flows.deployed.maintenance import benchmark, canary, reconcile
-from quorumlab.flows.deployed.prefect_flow import experiment
-from quorumlab.flows.deployed.sweep import compare, quickstart, sweep
+from quorumlab.flows.maintenance import benchmark, canary, reconcile
+from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.services.plain_forms import plain_form
+from quorumlab.flows.sweep import compare, quickstart, sweep
 from quorumlab.sim_core.compat.modules import name_before_moves
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened

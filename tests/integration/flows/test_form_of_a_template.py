@@ -4,7 +4,7 @@ import pytest
 
 import quorumlab
 from quorumlab.flows.deployed.model_form import model_form
-from quorumlab.flows.deployed.sweep import sweep
+from quorumlab.flows.sweep import sweep
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.commands.projects import write
 

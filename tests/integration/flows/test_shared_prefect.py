@@ -17,7 +17,7 @@ from typer import BadParameter
 from quorumlab.dashboard.components import links
 from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.deployed.prefect_flow import call_flow, experiment
+from quorumlab.flows.prefect_flow import call_flow, experiment
 from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
@@ -176,7 +176,7 @@ def test_form_cannot_pass_options_to_sbatch(key, tmp_path, monkeypatch):
     config, points = compose_experiment([*SMALL, f"workspace={tmp_path}"])
     changes = {"kind": "slurm", "jobs": 1, key: "--output=elsewhere"}
     asked = config.executor.model_copy(update=changes)
-    with patch("quorumlab.flows.deployed.prefect_flow.FlowRunContext") as context:
+    with patch("quorumlab.flows.prefect_flow.FlowRunContext") as context:
         context.get().flow_run.deployment_id = "of a form"
         with pytest.raises(ConfigurationError, match=f"{key}: a form cannot set this"):
             experiment.fn(config.model_copy(update={"executor": asked}), points)

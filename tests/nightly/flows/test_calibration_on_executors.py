@@ -29,7 +29,7 @@ def test_kills_and_ray_give_the_same_file(program, monkeypatch, model, noise):
 def test_study_file_runs_on_a_schedule_and_is_one_run_in_mlflow(tmp_path, monkeypatch, prefect_api):
     from prefect.settings import PREFECT_API_URL, temporary_settings
 
-    from quorumlab.flows.deployed.study import study
+    from quorumlab.flows.study import study
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path / "workspace"))

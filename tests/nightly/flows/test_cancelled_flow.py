@@ -13,7 +13,7 @@ from prefect.states import Cancelled
 DEPLOYED = """
 import os
 from quorumlab.flows import experiment
-from quorumlab.flows.deployed import prefect_flow
+from quorumlab.flows import prefect_flow
 from quorumlab.flows.config.compose import compose_experiment
 
 experiment.has_lost_results = lambda *_: os.kill(os.getpid(), 9)

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.flows.deployed.study import study
-from quorumlab.flows.deployed.sweep import sweep
+from quorumlab.flows.study import study
+from quorumlab.flows.sweep import sweep
 from tests.integration.flows.conftest import _environment, prefect_here
 from tests.integration.flows.test_whole_studies import FILES, POINTS
 from tests.support.commands.projects import write

@@ -12,7 +12,7 @@ from quorumlab.flows.environment import SETTINGS
 MODULES = (
     "quorumlab.flows.cli.main",
     "quorumlab.flows.python.api",
-    "quorumlab.flows.deployed.prefect_flow",
+    "quorumlab.flows.prefect_flow",
     "quorumlab.sim_core.user_models.model",
     "quorumlab.sim_core.built_in.adapter.model",
     "quorumlab.sim_core.findings.charts.gallery",

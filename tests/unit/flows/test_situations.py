@@ -47,7 +47,7 @@ def test_address_of_prefect_is_completed(path: str, expected: str) -> None:
 def test_emptied_field_of_a_form_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
     from prefect.utilities.schema_tools import validate
 
-    from quorumlab.flows.deployed import sweep
+    from quorumlab.flows import sweep
 
     monkeypatch.setattr(sweep, "run_from_form", started := Mock())
     form = {"name": "", "seed": 0}

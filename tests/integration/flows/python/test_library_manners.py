@@ -96,15 +96,6 @@ def test_warning_about_an_argument_is_in_the_results_and_obeys_quiet(quiet, capf
     assert (printed == "") if quiet else (printed.count("rate has nan") == 1)
 
 
-def test_old_key_gives_a_future_warning_at_the_line_of_the_caller(capfd):
-    with pytest.warns(FutureWarning, match="is now ledger.lock_timeout_seconds") as caught:
-        quorumlab.run(*ALONE, "ledger.busy_timeout_seconds=7", model="m.py:simulate", quiet=True)
-    assert ({warning.filename for warning in caught}, "".join(capfd.readouterr())) == (
-        {__file__},
-        "",
-    )
-
-
 def test_version_and_errors_are_public():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     assert quorumlab.__version__ == project["version"]

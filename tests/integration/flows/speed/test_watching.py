@@ -10,8 +10,8 @@ from mlflow import MlflowClient
 from rich.console import Console
 
 from quorumlab.flows.cli.commands.init import init_project
-from quorumlab.flows.deployed.study import study
 from quorumlab.flows.speed.watch import with_speed
+from quorumlab.flows.study import study
 from quorumlab.sim_core.user_models.measuring.subject import Subject
 from tests.support.own_models.planted_speed import benchmark, walk
 from tests.support.services.receivers import receiving
@@ -73,7 +73,7 @@ def samples(monkeypatch):
 
     monkeypatch.setattr(Subject, "sample", counted)
     timed = partial(with_speed, clock=lambda: 10.0 * len(taken))
-    monkeypatch.setattr("quorumlab.flows.deployed.study.with_speed", timed)
+    monkeypatch.setattr("quorumlab.flows.study.with_speed", timed)
     return taken
 
 
@@ -117,9 +117,7 @@ def test_run_is_stopped_when_the_time_is_over(night, monkeypatch):
     started = Path("started").absolute()
     first = night(walk())
     clock = lambda: 1e6 * started.exists()  # noqa: E731
-    monkeypatch.setattr(
-        "quorumlab.flows.deployed.study.with_speed", partial(with_speed, clock=clock)
-    )
+    monkeypatch.setattr("quorumlab.flows.study.with_speed", partial(with_speed, clock=clock))
     probe = Subject.probe
 
     def endless(subject, *arguments, **options):

@@ -9,9 +9,7 @@ from quorumlab.flows.services.project_deployments import project_deployments, re
 from quorumlab.tasks.service_processes import password_of
 from tests.support.commands.projects import write
 
-CLEAN = (
-    "name: a, entrypoint: quorumlab.flows.deployed.maintenance.clean, work_pool: {name: quorumlab}"
-)
+CLEAN = "name: a, entrypoint: quorumlab.flows.maintenance.clean, work_pool: {name: quorumlab}"
 
 
 @pytest.mark.parametrize(

@@ -5,37 +5,14 @@ import json
 import numpy as np
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.built_in.engine.adversaries import Ballot, Colluder
 from quorumlab.sim_core.built_in.engine.settings.protocol import AdversaryBase, malicious_count
 from quorumlab.sim_core.compat.commands import translate_arguments
-from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.compat.modules import spec_of
-from quorumlab.sim_core.compat.notes import _print_once
 from quorumlab.sim_core.compat.plugins import current_adversary, old_base_class
+from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
 from quorumlab.sim_core.schema import dump_for_key
 from tests.support.commands.inline import call
-
-
-def test_renamed_keys_set_the_new_ones_with_one_note_each(capsys):
-    _print_once.cache_clear()
-    old = ["executor.network_shards=2", "ledger.busy_timeout_seconds=7", "profiling.kind=objects"]
-    old += ["checkpoint={every: 3, keep: 9}", "experiment.title=mine", "+study=quickstart"]
-    config, _ = compose_experiment(old)
-    assert (config.executor.partitions, config.ledger.lock_timeout_seconds) == (2, 7)
-    assert (config.profiling.kind, config.checkpoint.every) == ("growth", 3)
-    assert config.experiment.title == "mine"
-    lines = capsys.readouterr().err.splitlines()
-    assert len(lines) == 4
-    assert "quorumlab: note: executor.network_shards is now executor.partitions" in lines
-
-
-def test_study_file_may_have_old_keys(tmp_path, monkeypatch):
-    (tmp_path / "conf/study").mkdir(parents=True)
-    text = "# @package _global_\ncost: {missed: 3}\ncache: {memory_mb: 5}\n"
-    (tmp_path / "conf/study/old.yaml").write_text(text)
-    monkeypatch.chdir(tmp_path)
-    assert compose_experiment(["+study=old"])[0].comparison.cost == {"missed": 3}
 
 
 @pytest.mark.parametrize("more", [{}, {"model": "shop", "experiment": {}}])
@@ -80,9 +57,7 @@ def test_flags_are_translated(old, new):
         ("run +study=laws/gossip", "tests/nightly/sim_core/built_in/engine/test_laws.py"),
         ("benchmark --suite ray", "sweep_300"),
         ("profile --summary", "WORKSPACE/profiles"),
-        ("optimise optimise.metric=[f1,recall]", "optimise.constraints"),
         ("run adversary=silent adversary.count=101", "simulation.nodes=100"),
-        ("run checkpoint={keep:1,evry:2}", "evry"),
     ],
 )
 def test_what_cannot_be_done_says_why(command, advice):

@@ -14,7 +14,6 @@ from unittest.mock import Mock
 import pytest
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.temporary import filling_whole
 from quorumlab.sim_core.system.machine import files
 from quorumlab.sim_core.system.machine.paths import sqlite_uri
@@ -23,6 +22,7 @@ from quorumlab.sim_core.versions import copies, stamps
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.version import File, Version
+from quorumlab.tasks.result_folder import ResultFolder
 
 
 @pytest.fixture

@@ -26,9 +26,9 @@ from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.orchestrator import Orchestrator
+from quorumlab.tasks.result_folder import ResultFolder
 from tests.support.commands.inline import call, run_inline
 
 STEPS = 30

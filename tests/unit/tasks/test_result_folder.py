@@ -5,9 +5,9 @@ import tarfile
 
 import pytest
 
-from quorumlab.sim_core.system.folders.result_folder import RECORD, ResultFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine import fault_points
+from quorumlab.tasks.result_folder import RECORD, ResultFolder
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
 
 

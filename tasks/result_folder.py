@@ -34,9 +34,9 @@ from functools import partial
 from itertools import count
 from pathlib import Path
 
-from quorumlab.sim_core.compat.result_files import earlier_results
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.ledger.earlier.result_files import earlier_results
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, asking_before_writing
 from quorumlab.sim_core.system.machine.fault_points import fault_point

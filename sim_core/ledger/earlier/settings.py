@@ -1,18 +1,15 @@
-"""Configuration keys of earlier releases.
+"""Read stored settings whose keys have been renamed or removed since.
 
-A key that leaves the schema gets a line here, so that commands, studies and stored experiments that
-have it keep working. A key that changes results never leaves.
-
-Stored settings are upgraded when they are read, so removing a key needs no new schema of the ledger.
+A key that leaves the schema gets a line here, so that stored experiments that have it still open.
+A key that changes results never leaves. Settings are upgraded when they are read, so removing a key
+needs no new schema of the ledger. What users type or write into `conf/` is never translated.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
-from quorumlab.sim_core.compat.notes import note
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import copied
 
@@ -46,10 +43,9 @@ _REMOVED = {
     "validation": "engine",
 }
 REMOVED = [f"{section}.{name}" for section, names in _REMOVED.items() for name in names.split()]
-"""Keys that tuned how work was done. They are accepted and have no effect."""
+"""Keys that tuned how work was done."""
 REMOVED_SECTIONS = ("cache", "cost")
 """Only the built-in model had them. Other models may use these names for their own settings."""
-NOT_IN_CONF = (*RENAMED, *REMOVED, "optimise.direction", "optimise.choices", "experiment.title")
 DIRECTIONS = {"maximise": "higher", "minimise": "lower"}
 
 
@@ -66,55 +62,22 @@ def upgrade_settings(stored: Mapping[str, Any], model: str = FIRST_MODEL) -> Val
     >>> [upgrade_settings({"isolation": "shared"}, model) for model in ("external", "hospital")]
     [{'isolation': None}, {'isolation': 'shared'}]
     """
-    values = _upgraded(stored)[0]
-    if model == "external" and values.get("isolation") == "shared":  # run keys never had it
-        values["isolation"] = None
-    return values
-
-
-def translate_settings(given: Mapping[str, Any]) -> Values:
-    """Return a user's settings with today's keys, and say what was translated.
-
-    Raises:
-        ConfigurationError: they ask for a search for several metrics.
-    """
-    if len(_listed(_section(given, "optimise").get("metric"))) > 1:
-        raise ConfigurationError(
-            "a search optimises only one metric. Limit the others with optimise.constraints, or "
-            "give them weights in comparison.cost and set optimise.metric=cost",
-            key="optimise.metric",
-        )
-    values, notes = _upgraded(given)
-    for text in notes:
-        note(text)
-    return values
-
-
-def allow_old_key(override: str) -> str:
-    """Let Hydra add a key that `conf/` no longer has, so that it reaches `translate_settings`.
-
-    >>> [allow_old_key(w) for w in ("checkpoint.keep=3", "cost={missed: 1}", "checkpoint.every=3")]
-    ['++checkpoint.keep=3', '++cost={missed: 1}', 'checkpoint.every=3']
-    """
-    key, _, value = override.partition("=")
-    keys = [key, *(f"{key}.{name}" for name in re.findall(r"[{,]\s*(\w+)\s*:", value))]
-    is_old = any(".".join(each.split(".")[:2]) in NOT_IN_CONF for each in keys)
-    return f"++{override}" if is_old else override
-
-
-def _upgraded(settings: Mapping[str, Any]) -> tuple[Values, list[str]]:
     # The settings of a point do not name their model.
-    is_network = "experiment" in settings and settings.get("model", "network") == "network"
-    values = copied(dict(settings))
+    is_network = "experiment" in stored and stored.get("model", FIRST_MODEL) == FIRST_MODEL
+    values = copied(dict(stored))
     own = {} if is_network else {n: values.pop(n) for n in REMOVED_SECTIONS if n in values}
     traffic = _section(values, "traffic")
     if traffic.get("kind") == "table" and traffic.get("columns", {}) is None:
         traffic["columns"] = {}  # null meant that no column is named
-    notes = [*_rename(values), *_join_direction(values), *_remove(values)]
-    return values | own, notes
+    if model == "external" and values.get("isolation") == "shared":  # run keys never had it
+        values["isolation"] = None
+    _rename(values)
+    _join_direction(values)
+    _remove(values)
+    return values | own
 
 
-def _rename(values: Values) -> Iterator[str]:
+def _rename(values: Values) -> None:
     for old, new in RENAMED.items():
         section, name = old.split(".")
         value = _section(values, section).pop(name, None)
@@ -125,15 +88,13 @@ def _rename(values: Values) -> Iterator[str]:
                 place[part] = _section(place, part)
                 place = place[part]
             place[last] = value
-            yield f"{old} is now {new}"
     for (key, old), new in RENAMED_VALUES.items():
         section, name = key.split(".")
         if _section(values, section).get(name) == old:
             values[section][name] = new
-            yield f"{key}={old} is now {key}={new}"
 
 
-def _join_direction(values: Values) -> Iterator[str]:
+def _join_direction(values: Values) -> None:
     search = _section(values, "optimise")
     if isinstance(search.get("metric"), list | tuple):
         search["metric"] = next(iter(search["metric"]), None)
@@ -142,21 +103,15 @@ def _join_direction(values: Values) -> Iterator[str]:
         if str(directions[0]) not in DIRECTIONS:
             raise ConfigurationError("expected maximise or minimise", key="optimise.direction")
         search["metric"] = f"{search['metric']}:{DIRECTIONS[directions[0]]}"
-        yield f"optimise.direction is now part of the metric: optimise.metric={search['metric']}"
 
 
-def _remove(values: Values) -> Iterator[str]:
-    found = []
+def _remove(values: Values) -> None:
     for key in REMOVED:
         section, name = key.split(".")
-        if name in _section(values, section):
-            del values[section][name]
-            found.append(key)
+        _section(values, section).pop(name, None)
     for section in REMOVED_SECTIONS:
         if values.get(section) == {}:
             del values[section]
-    if found:
-        yield f"no longer used, and ignored: {', '.join(found)}"
 
 
 def _section(values: Mapping[str, Any], name: str) -> Values:

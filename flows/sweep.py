@@ -1,75 +1,50 @@
 """Flows that you start from a form in Prefect's UI: `quickstart`, `sweep` and `compare`.
 
 Prefect makes a form from a flow's signature and docstring, and validates the values again before
-the flow runs. The values become Hydra's overrides, so no field accepts arbitrary strings: names
-must match a pattern, choices are listed, and numbers have bounds.
+the flow runs. `deployed/field_types.py` says which values the fields accept.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from typing import Annotated, Any, Literal, NamedTuple
+from typing import Annotated
 
 from prefect import flow
 from pydantic import Field
-from pydantic_core import CoreSchema, core_schema
 from rich.console import Console
 
 from quorumlab.flows.cli.commands.compare_stored import compare_stored
-from quorumlab.flows.config.overrides import choices_of, override_value
-from quorumlab.flows.config.registered import WORD, registration
+from quorumlab.flows.config.overrides import override_value
+from quorumlab.flows.config.registered import registration
 from quorumlab.flows.deployed.experiment_steps import deployed, run_command, run_from_form
+from quorumlab.flows.deployed.field_types import (
+    MANY,
+    Adversary,
+    AdversaryShare,
+    Consensus,
+    Detector,
+    Dissemination,
+    Executor,
+    Model,
+    Name,
+    NameOrEmpty,
+    Nodes,
+    Parameters,
+    Profile,
+    Replicates,
+    Seed,
+    Seeds,
+    Steps,
+    Study,
+    Topology,
+)
 from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
-from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs
 from quorumlab.tasks.prefect.artifacts import verdict_rows
-
-
-class ChoiceOf(NamedTuple):
-    """Makes a field accept a config group's options: its files in `conf/`, and its plug-ins."""
-
-    group: str
-
-    def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
-        """Return a schema that lists the options of the config group."""
-        # A form must not run arbitrary programs, and `external` accepts any program.
-        choices = set(choices_of(self.group)) - {"external"}
-        return core_schema.literal_schema(sorted(choices))
-
-
-Study = Annotated[str, ChoiceOf("study")]
-Profile = Annotated[str, ChoiceOf("profile")]
-Executor = Annotated[str, ChoiceOf("executor")]
-Model = Annotated[str, ChoiceOf("model")]
-Detector = Annotated[str, ChoiceOf("detector")]
-Topology = Literal["complete", "ring", "lattice", "small_world", "scale_free", "random"]
-Dissemination = Annotated[str, ChoiceOf("dissemination")]
-Consensus = Annotated[str, ChoiceOf("consensus")]
-Adversary = Annotated[str, ChoiceOf("adversary")]
-
-MAX_STEPS = 100_000
-MAX_REPLICATES = 1_000
-MAX_VALUES = 20
-"""Maximum length of a list in a form."""
-MANY = Field(max_length=MAX_VALUES)
-
-Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
-NameOrEmpty = Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9_-]{0,63})?$")]
-"""A name, or the empty string that a form sends for a field that was filled in and then cleared."""
-Word = Annotated[str, Field(pattern=WORD)]
-Parameters = dict[
-    Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")],
-    Annotated[list[bool | int | float | Word], MANY],
-]
-Nodes = Annotated[int, Field(ge=2, le=10_000)]
-Steps = Annotated[int, Field(ge=1, le=MAX_STEPS)]
-Replicates = Annotated[int, Field(ge=1, le=MAX_REPLICATES)]
-Seed = Annotated[int, Field(ge=0, le=2**63 - 1)]
-Seeds = Annotated[list[Seed], Field(max_length=1_000)]
-AdversaryShare = Annotated[float, Field(ge=0, le=1)]
+from quorumlab.tasks.result_folder import ResultFolder
 
 
 @flow(name="quickstart", persist_result=False)

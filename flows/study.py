@@ -19,8 +19,8 @@ from quorumlab.flows.deployed.experiment_steps import (
     run_prepared,
     tell_flow,
 )
+from quorumlab.flows.deployed.field_types import Study
 from quorumlab.flows.deployed.run_names import given_name
-from quorumlab.flows.deployed.sweep import Study
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable

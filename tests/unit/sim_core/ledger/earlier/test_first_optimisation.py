@@ -1,4 +1,4 @@
-from quorumlab.sim_core.compat.result_files import keep_first_optimisation
+from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
 
 
 def test_only_the_search_report_of_the_first_release_is_kept(tmp_path):
