@@ -190,13 +190,12 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
 def _params_and_metrics(run: Any) -> tuple[dict[str, str], dict[str, float]]:
     """Return a run's parameters and metrics, except those that quorumlab adds for MLflow's UI."""
     from quorumlab.tasks.mlflow.additions import lasting_metrics
-    from quorumlab.tasks.mlflow.names import RESULT, published_settings
+    from quorumlab.tasks.mlflow.names import published_results, published_settings
 
     metrics = lasting_metrics(run)
     if "quorumlab.kind" not in run.data.tags:
         return run.data.params, metrics
-    results = {key: value for key, value in metrics.items() if not key.startswith(RESULT)}
-    return published_settings(run.data.params, run.data.tags), results
+    return published_settings(run.data.params, run.data.tags), published_results(metrics)
 
 
 def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:

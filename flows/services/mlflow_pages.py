@@ -20,7 +20,7 @@ from quorumlab.tasks.mlflow.groups import (
     MAX_COMPARED,
     ONLY_TRAINING,
     comparison_page,
-    group_names,
+    group_name,
     runs_filter,
 )
 from quorumlab.tasks.mlflow.owner import Owner
@@ -165,7 +165,7 @@ def live_link(session: Session) -> str | None:
         return None
     import httpx
 
-    title = group_names(session.experiment())[0]
+    title = group_name(session.experiment())
     ui_url = _ui_base_url(server)
     caller = tracking.caller
     if caller is not None:

@@ -79,7 +79,6 @@ def sum_groups(
     steps_of: StepsOf,
     groups: Sequence[Sequence[RunRecord]],
     choose: Choice,
-    largest: float = math.inf,
 ) -> Iterator[tuple[int, GroupSums]]:
     """Yield the index and the sums of each group that has steps. Counts become cumulative.
 
@@ -89,7 +88,6 @@ def sum_groups(
         steps_of: The function that reads the steps of runs.
         groups: The runs, in groups such as points.
         choose: Selects the series to sum.
-        largest: Values with a larger magnitude are left out.
     """
     meanings = meanings_of(record for group in groups for record in group)
     for index, group_parts in groupby(
@@ -97,7 +95,7 @@ def sum_groups(
     ):
         sums = GroupSums()
         for part in group_parts:
-            _add(sums, part, meanings, largest)
+            _add(sums, part, meanings)
         yield index, sums
 
 
@@ -159,12 +157,12 @@ def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
     return 0, math.inf
 
 
-def _add(sums: GroupSums, part: RunsInFrame, meanings: Meanings, largest: float) -> None:
+def _add(sums: GroupSums, part: RunsInFrame, meanings: Meanings) -> None:
     sums.names.update(dict.fromkeys(part.names))
     has_step = np.bincount(part.places[1]) > 0
     for name in part.columns:
         if name not in sums.series:
-            sums.series[name] = RunningSums(largest)
+            sums.series[name] = RunningSums()
         sums.series[name].add(
             values_of_runs(part, name, meanings), has_step, part.lengths, part.ends
         )
@@ -185,7 +183,6 @@ def short_curves(
     groups: Sequence[Sequence[RunRecord]],
     charts: Iterable[tuple[str, Mapping[int, RunningSums]]],
     most: int,
-    largest: float = math.inf,
 ) -> dict[tuple[str, int], Curve]:
     """Return curves of at most `most` values, by series and index of the group.
 
@@ -196,14 +193,13 @@ def short_curves(
         groups: The runs, in groups such as points.
         charts: For each chart, the name of its series and the sums of its groups, by group index.
         most: The maximum number of values in a curve.
-        largest: Values with a larger magnitude are left out.
     """
     curves: dict[tuple[str, int], Curve | SpanSums] = {}
     for name, group_sums in charts:
         is_recorded = recorded_steps([*group_sums.values()])
         is_long = len(is_recorded) > most
         for index, curve in zip(group_sums, finish([*group_sums.values()]), strict=True):
-            curves[name, index] = SpanSums(curve, is_recorded, most, largest) if is_long else curve
+            curves[name, index] = SpanSums(curve, is_recorded, most) if is_long else curve
     long_curves = {key: sums for key, sums in curves.items() if isinstance(sums, SpanSums)}
     if long_curves:
         meanings = meanings_of(record for group in groups for record in group)

@@ -130,19 +130,17 @@ class SpanSums:
     The steps of a run are correlated, so the spread of these means does not follow from `RunningSums`.
     """
 
-    def __init__(self, whole: Curve, is_recorded: Flags, most: int, largest: float) -> None:
+    def __init__(self, whole: Curve, is_recorded: Flags, most: int) -> None:
         """Prepare to shorten a curve.
 
         Args:
             whole: The curve at its full length.
             is_recorded: The `recorded_steps` of the curve.
             most: The maximum number of values in the shortened curve.
-            largest: Values with a larger magnitude are left out.
         """
         self._spans = Spans.of(len(is_recorded), most)
         self._is_recorded = is_recorded
-        self._sums = RunningSums(largest)
-        self._largest = largest
+        self._sums = RunningSums()
         self._traits = whole.is_carried, whole.are_events, whole.is_never_negative
 
     def add(self, values: Values, lengths: Values, ends: Values) -> None:
@@ -158,8 +156,10 @@ class SpanSums:
             )
             filled = np.where(stands_in, final[runs, None], np.nan)
             np.copyto(filled[:, : values.shape[1]], values[runs], where=~np.isnan(values[runs]))
-            means = self._spans.means(np.where(np.abs(filled) <= self._largest, filled, np.nan))
-            self._sums.add_complete(means)
+            # With both infinities in a span, the run would have no mean there, and be left out.
+            has_infinity = self._spans.means(np.isinf(filled).astype(np.float64)) > 0
+            means = self._spans.means(filled)
+            self._sums.add_complete(np.where(has_infinity & np.isnan(means), np.inf, means))
 
     def curve(self) -> Curve:
         """Return the curve. Each mean is placed at the middle of the steps that have a value."""

@@ -153,7 +153,7 @@ LAYOUTS = (
         has_optional_settings=True,
     ),
     replace(
-        MLFLOW,  # as quorumlab has published them, with two names that only MLflow's pages need
+        MLFLOW,  # as quorumlab publishes them. In stored runs, `Result/` is a copy of a metric
         marks=(*MLFLOW.marks, r"(tags\.)?quorumlab\.kind"),
         ignored=rf"{MLFLOW.ignored}|(params\.)?started|(metrics\.)?result/.*",
         settings_prefix=("params.", "tags.quorumlab.code"),

@@ -21,7 +21,7 @@ from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.mlflow.client import search_runs
 from quorumlab.tasks.mlflow.creation import OWN_RUN
 from quorumlab.tasks.mlflow.list_names import DIGEST
-from quorumlab.tasks.mlflow.names import OUTCOME, RESULT
+from quorumlab.tasks.mlflow.names import OUTCOME, STORED_COPY
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient
@@ -111,24 +111,17 @@ class Additions:
         return any((self.tags, self.note, self.params, self.metrics, self.files, *linked))
 
 
-def additions_to(
-    client: MlflowClient, run_id: str, successor: str | None, settings: Collection[str]
-) -> Additions:
-    """Return the data that users have added to an MLflow run.
+def has_record(run: Run) -> bool:
+    """Return whether a run has a record. Without one, users' additions cannot be told from ours."""
+    return f"{WRITTEN}0" in run.data.tags
 
-    Args:
-        client: The MLflow client.
-        run_id: The ID of the run to inspect.
-        successor: The ID of the run that replaces it, if any. Used only if the run has no record.
-        settings: The keys of the parameters that quorumlab writes. Used only if the run has no
-            record.
-    """
+
+def additions_to(client: MlflowClient, run_id: str) -> Additions:
+    """Return the data that users have added to an MLflow run."""
     run = client.get_run(run_id)
     data = run.data
     files = dict(_list_files(client, run_id))
-    written = _recorded_hashes(data.tags) or _recorded_hashes(
-        _guess_record(client, run, files, successor, settings)
-    )
+    written = _recorded_hashes(data.tags)
 
     def is_added(*item: object) -> bool:
         return _hash(*item) not in written
@@ -155,12 +148,12 @@ def additions_to(
 
 
 def _is_result(run: Run, key: str) -> bool:
-    """Return whether a metric may be a `Result/` or `Outcome/` metric that was logged while the run was live.
+    """Return whether a metric may be a mean that was logged while the run was live.
 
     The run's record (see the module docstring) cannot answer this, because the record of a live run
     lists no metrics.
     """
-    return SHOWN_BY in run.data.tags and key.startswith((RESULT, OUTCOME))
+    return SHOWN_BY in run.data.tags and key.startswith((OUTCOME, STORED_COPY))
 
 
 def lasting_metrics(run: Run) -> dict[str, float]:
@@ -206,30 +199,6 @@ def _note_of(run: Run) -> str:
 
 def _recorded_hashes(tags: Mapping[str, str]) -> set[str]:
     return {item for key, part in tags.items() if key.startswith(WRITTEN) for item in part.split()}
-
-
-def _guess_record(
-    client: MlflowClient,
-    run: Run,
-    files: Mapping[str, int],
-    successor: str | None,
-    settings: Collection[str],
-) -> dict[str, str]:
-    """Guess which data quorumlab 0.1 wrote to a run. That release kept no record of its writes.
-
-    Anything of uncertain origin is attributed to the user.
-    """
-    successor_files = dict(_list_files(client, successor)) if successor else {}
-    metrics = [
-        key
-        for key in run.data.metrics
-        if key.startswith(("steps/", "system/"))
-        or client.get_metric_history(run.info.run_id, key)[0].timestamp < run.info.start_time
-    ]
-    tags = client.get_run(successor).data.tags if successor else {}
-    return record_of(
-        tags, settings, metrics, {path: files[path] for path in files if path in successor_files}
-    )
 
 
 def _list_files(

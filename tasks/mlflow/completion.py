@@ -18,7 +18,7 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.mlflow.additions import LIVE, has_room_for, record_of, tags_to_update
 from quorumlab.tasks.mlflow.content import Content
 from quorumlab.tasks.mlflow.creation import NewRun
-from quorumlab.tasks.mlflow.names import OUTCOME, RESULT
+from quorumlab.tasks.mlflow.names import OUTCOME, STORED_COPY
 from quorumlab.tasks.mlflow.owner import CONTENT, KIND, SUBJECT, Owner
 
 if TYPE_CHECKING:
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 KINDS = {"point": "live_point", "experiment": "live_experiment"}
 """Live runs have separate kinds, so that scripts that search for results do not find them."""
 PLANNED, FINISHED, FAILED = (f"{LIVE}{name}" for name in ("planned", "finished", "failed"))
-MEAN = f"{LIVE}mean/"
 
 
 def is_live(run: Run) -> bool:
@@ -78,7 +77,7 @@ class LiveRuns:
     def find(self, content: Content) -> Run | None:
         """Return a live run to which `content` can be written, or None.
 
-        The run's parameters must be compatible with `content`, because MLflow cannot change them.
+        The run's parameters must agree with `content`, because MLflow cannot change them.
         """
         candidates = (
             run
@@ -109,18 +108,21 @@ def _opens_on_outcome(run: Run, content: Content) -> bool:
     """Return whether MLflow's comparison page would open on an outcome, if the run is to have one.
 
     The page opens on the metric that was logged first. That metric is a progress count if the count
-    was logged before any run had finished, when the metric names were still unknown.
+    was logged before any run had finished, when the metric names were still unknown. It is the
+    last value of a metric if the answer has turned out to be about its peak, for example.
     """
-    wanted, first = (next(iter(metrics), "") for metrics in (content.metrics, run.data.metrics))
-    return not wanted.startswith(OUTCOME) or not first or first.startswith(OUTCOME)
+    if not next(iter(content.metrics), "").startswith(OUTCOME) or not run.data.metrics:
+        return True
+    shown = [key for key in run.data.metrics if key.startswith((OUTCOME, STORED_COPY))]
+    return next(iter(run.data.metrics)) in shown and all(key in content.metrics for key in shown)
 
 
 def _is_shown_live(key: str, run: Run | None) -> bool:
-    """Return whether `key` is a `Result/` or `Outcome/` metric that the live run already has.
+    """Return whether `key` is an outcome that the live run already has.
 
     For such a metric, `_last_values` appends the final value to the existing curve.
     """
-    return run is not None and key.startswith((RESULT, OUTCOME)) and key in run.data.metrics
+    return run is not None and key.startswith(OUTCOME) and key in run.data.metrics
 
 
 def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]]:
@@ -129,19 +131,13 @@ def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]
     MLflow cannot delete a metric, and its tables show the last value. That value must not be a mean
     that covers only some of the runs, or that includes quarantined runs.
     """
-    final: Mapping[str, float] = {
-        **counts(Counter(record.state for record in content.records)),
-        # A live run cannot know which outcomes will be chosen, so it shows its first metric as one.
-        **{OUTCOME + key: value for key, value in content.metrics.items()},
-        **content.metrics,
-        **{MEAN + key: value for key, value in content.metrics.items()},
-    }
+    final = {**counts(Counter(record.state for record in content.records)), **content.metrics}
     now = round(1e3 * time.time())
     step = (now - run.info.start_time) // 1_000
     return [
         (last.key, final.get(last.key, math.nan), now, max(step, last.step + 1))
         for last in run.data.to_proto().metrics
-        if last.key.startswith((OUTCOME, RESULT, MEAN))
+        if last.key.startswith((OUTCOME, STORED_COPY))
         or last.key in (FINISHED, FAILED)
         or (last.key == PLANNED and not content.lacks_runs)
     ]

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 import math
-import statistics
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -31,7 +30,6 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, mlflow_keys
 from quorumlab.tasks.mlflow.curves import (
-    BOUNDS,
     FEW_POINTS,
     FEWER_ROWS,
     MAX_ROWS,
@@ -42,7 +40,7 @@ from quorumlab.tasks.mlflow.curves import (
 )
 from quorumlab.tasks.mlflow.descriptions import first_error, own_parameters, with_error
 from quorumlab.tasks.mlflow.names import (
-    RESULT,
+    ENDINGS,
     STARTED,
     first_result,
     outcome_keys,
@@ -56,7 +54,6 @@ if TYPE_CHECKING:
 LINES_AT_ONCE = 2_000
 WHOLE = "experiment"
 """The subject of the MLflow run that represents the whole experiment."""
-RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
 UNFINISHED = "This experiment has no result yet. The values of its points are not validated."
 
 
@@ -179,23 +176,21 @@ def contents_of(
         fitted = _fitted_params(results.records[0])
         tags = settings[0].tags | _source_tags(experiment, source_of({}))
         return [whole(params=params[0] | fitted, tags=tags)]
-    keys = metric_keys(results)
     tables = _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
     point_curves = _Curves(steps_of, list(ended.values()), rows)
-    first_metric = first_result(results.meanings.main(keys), results.records[0])
     measured = conclusion.outcomes or results
-    keys_by_outcome = _outcome_keys(measured) or outcome_keys(filter(None, [first_metric]))
+    keys_by_outcome = _outcome_keys(measured)
+    keys = keys_by_outcome | {
+        name: key for name, key in _metric_keys(results).items() if name not in keys_by_outcome
+    }
     points = [
         Content(
             name=records[0].label,
             kind="point",
             records=records,
             params=params[index],
-            metrics=_outcomes_of(measured.points[index], keys_by_outcome)
-            | _with_result(
-                flat_intervals(results.points[index], keys), keys.get(first_metric or "")
-            ),
+            metrics=flat_intervals({**measured.points[index], **results.points[index]}, keys),
             tags=settings[index].tags
             | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
             parent=WHOLE,
@@ -214,9 +209,7 @@ def contents_of(
     ]
     tags = _common_items(point.tags for point in points)
     metrics = dict.fromkeys(keys_by_outcome.values(), math.nan)  # see `names.py` for the reason
-    metrics |= _means_over(points, [RESULT + keys.get(first_metric or "", "")]) | dict(
-        conclusion.metrics
-    )
+    metrics |= conclusion.metrics
     return [
         *points,
         *nested,
@@ -224,45 +217,20 @@ def contents_of(
     ]
 
 
-def _means_over(points: Sequence[Content], keys: Iterable[str]) -> dict[str, float]:
-    """Return the mean over all points of each of the metrics `keys` that all of them have."""
-    return {
-        key: statistics.mean(point.metrics[key] for point in points)
-        for key in keys
-        if points and all(key in point.metrics for point in points)
-    }
-
-
 def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
     """Return the MLflow key of each outcome, in the order in which the answer lists them."""
     meanings = results.meanings
     if not meanings.outcomes:
-        return {}
+        first = first_result(meanings.main(_metric_keys(results)), results.records[0])
+        return outcome_keys(filter(None, [first]))
     answer_names = meanings.told(metric_names(results.records))
     main = [name for name in answer_names if not getattr(meanings.outcome(name), "is_minor", False)]
     return outcome_keys(main or answer_names)
 
 
-def _outcomes_of(
-    point: Mapping[str, Interval], keys_by_outcome: Mapping[str, str]
-) -> dict[str, float]:
-    means = {key: point[name].mean for name, key in keys_by_outcome.items()}
-    return {key: mean for key, mean in means.items() if _is_finite(mean)}
-
-
-def _is_finite(mean: float | None) -> TypeGuard[float]:
-    """Return whether a mean can be logged. MLflow would store infinity as the largest float."""
-    return mean is not None and math.isfinite(mean)
-
-
-def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]:
-    """Prepend a copy of the metric `key`. The copy's name begins with `Result/`.
-
-    MLflow's comparison page shows this copy by default.
-    """
-    return (
-        {RESULT + key: metrics[key], **metrics} if key is not None and key in metrics else metrics
-    )
+def _is_finite(value: float | None) -> TypeGuard[float]:
+    """Return whether a value can be logged. MLflow would store infinity as the largest float."""
+    return value is not None and math.isfinite(value)
 
 
 def outline_of_point(first: RunRecord) -> Content:
@@ -295,6 +263,7 @@ def _round_curves(outcome: Outcome) -> list[Value]:
         (f"round/{name}", value, start + number, number)
         for number, metrics in enumerate(outcome.conclusion.metrics_by_round, 1)
         for name, value in metrics.items()
+        if not math.isinf(value)
     ]
 
 
@@ -313,7 +282,7 @@ def _replicate_content(
             **seed,
             "replicate": str(record.replicate),
         },
-        metrics={key: value for m, key in keys.items() if (value := results.get(m)) is not None},
+        metrics={key: value for m, key in keys.items() if _is_finite(value := results.get(m))},
         tags={**point.tags, "quorumlab.run_key": record.run_id},
         curves=curves,
         parent=point.subject,
@@ -361,9 +330,9 @@ def _source_tags(experiment: Experiment, source: Source) -> dict[str, str]:
     return {key: str(value) for key, value in tags.items() if value}
 
 
-def metric_keys(results: ExperimentResults) -> dict[str, str]:
+def _metric_keys(results: ExperimentResults) -> dict[str, str]:
     """Return the MLflow key of each metric, with the main metrics first."""
-    return mlflow_keys([*results.main_metrics, *metric_names(results.records)], [*BOUNDS, *RANGES])
+    return mlflow_keys([*results.main_metrics, *metric_names(results.records)], list(ENDINGS))
 
 
 def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
@@ -374,7 +343,7 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
     """
     return {
         f"{key}{ending}": value
-        for ending, part in {"": "mean", **BOUNDS, **RANGES}.items()
+        for ending, part in {"": "mean", **ENDINGS}.items()
         for name, key in keys.items()
         if _is_finite(value := getattr(intervals[name], part))
     }

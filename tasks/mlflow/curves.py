@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.running_sums import Curve, RunningSums
 from quorumlab.sim_core.analysis.spans import mean_samples
 from quorumlab.sim_core.text.escaping import mlflow_keys
+from quorumlab.tasks.mlflow.names import BOUNDS
 from quorumlab.tasks.monitoring.sampling import read_resources
 
 MAX_ROWS = 100
@@ -29,8 +30,6 @@ FEWER_ROWS = 33
 It is lower than `MAX_ROWS`, because writing the curves takes most of the publishing time.
 """
 SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
-BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
-"""Key suffixes for the bounds of an interval, with the corresponding `Interval` attributes."""
 Value = tuple[str, float, int, int]
 """Metric, value, milliseconds since 1970, step."""
 
@@ -44,7 +43,7 @@ class Thinned(NamedTuple):
     """`[n_keys, n_steps]`"""
 
     def values(self, times: Sequence[float]) -> list[Value]:
-        """Return the finite values, given the time of each step."""
+        """Return the finite values, given the time of each step. An infinite mean leaves a gap."""
         return [
             (key, value, round(time), step)
             for key, row in zip(self.keys, self.table.tolist(), strict=True)

@@ -1,7 +1,6 @@
 """Locate an experiment in MLflow. We use the term *group* for an MLflow experiment.
 
-If the built-in model is run without a study, its runs are in the group named `experiment`. This
-name must not change, because users' scripts search by it.
+A group is named after the study, or else after the model.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ if TYPE_CHECKING:
 SUPERSEDED = "superseded"
 """The kind of an outdated run that is kept because a user added data to it."""
 UNTITLED = "experiment"
-"""The group of the built-in model. quorumlab 0.1 used it for all experiments without a study."""
+"""The title of an experiment without a study, and the group of the built-in model."""
 ONLY_TRAINING = "workflowType=machine_learning"
 """URL parameter that stops MLflow from showing its menu for language models."""
 MAX_COMPARED = 30
@@ -81,12 +80,12 @@ def provide_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner) 
     """Return the ID of the group for an experiment's runs, creating the group if necessary."""
     if (group_id := _callers_id(client, tracking)) is not None:
         return group_id
-    return find_experiment(client, _resolve_group_name(client, tracking, owner), owner.workspace)
+    return find_experiment(client, _resolve_group_name(tracking, owner), owner.workspace)
 
 
 def existing_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str | None:
     """Return the ID of the group for an experiment's runs, or None if it is missing or deleted."""
-    group = client.get_experiment_by_name(_resolve_group_name(client, tracking, owner))
+    group = client.get_experiment_by_name(_resolve_group_name(tracking, owner))
     if (group_id := _callers_id(client, tracking)) is not None:
         group = client.get_experiment(group_id)
     return str(group.experiment_id) if group and group.lifecycle_stage == "active" else None
@@ -103,41 +102,21 @@ def _callers_id(client: MlflowClient, tracking: TrackingConfig) -> str | None:
     return caller.experiment_id or None
 
 
-def _resolve_group_name(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str:
+def _resolve_group_name(tracking: TrackingConfig, owner: Owner) -> str:
     caller = tracking.caller or CallersPlace()
-    return caller.experiment_name or group_of(client, owner.experiment, owner)
+    return caller.experiment_name or group_name(owner.experiment)
 
 
-def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None = None) -> str:
-    """Return the name of an experiment's group.
-
-    A group is an MLflow experiment. If an earlier release has published our experiment, the same
-    group is used again. Otherwise the group is named after the study or the model.
-
-    If `owner` is given, runs that another workspace published under the same experiment name are
-    ignored.
-    """
-    title, *legacy_names = group_names(experiment)
-    for legacy_name in legacy_names:
-        group = client.get_experiment_by_name(legacy_name)
-        runs = (
-            search_runs(client, group.experiment_id, EXPERIMENT, experiment.name) if group else []
-        )
-        if runs and (owner is None or owner.select(runs)):
-            return legacy_name
-    return title
-
-
-def group_names(experiment: Experiment) -> list[str]:
-    """Return the name of an experiment's group, followed by any name that older releases used."""
+def group_name(experiment: Experiment) -> str:
+    """Return the name of an experiment's group."""
     config = experiment.config
     title = config.get("experiment", {}).get("title", UNTITLED)
     prefix = config.get("tracking", {}).get("prefix", "")
     if title != UNTITLED or config["model"] == FIRST_MODEL:
-        return [prefix + title]
+        return str(prefix + title)
     name = Provenance.of(stored_model(config["model"])).source_of(None, config).short_name
     title = re.sub(r"[^\w-]+", "-", name).strip("-")[:64] or UNTITLED
-    return [prefix + title, prefix + UNTITLED]
+    return str(prefix + title)
 
 
 def follow_renames(
@@ -164,16 +143,12 @@ def follow_renames(
         if former is None or name not in (former, kept.name):
             continue
         keeper = replace(owner, experiment=kept) if owner else Owner(ledger, kept, ledger.workspace)
-        usual_groups = filter(None, map(client.get_experiment_by_name, group_names(kept)))
-        for group in dict.fromkeys(
-            [*(experiment.experiment_id for experiment in usual_groups), *groups]
-        ):
+        usual = client.get_experiment_by_name(group_name(kept))
+        for group in dict.fromkeys([usual.experiment_id, *groups] if usual else groups):
             runs = keeper.select(search_runs(client, group, EXPERIMENT, former))
             keeper.claim(client, runs)
             for run in runs:
-                # Runs from release 0.1 have no `BEGAN` tag, and belong to the oldest experiment
-                # that had this name.
-                if run.data.tags.get(BEGAN, began) == began:
+                if run.data.tags.get(BEGAN) == began:
                     is_whole = run.data.tags.get(KIND) in ("experiment", KINDS["experiment"])
                     if run.info.run_name == former and is_whole:
                         client.set_tag(run.info.run_id, NAME, kept.name)

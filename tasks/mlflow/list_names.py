@@ -1,7 +1,7 @@
 """Let MLflow's list tell points apart, although it shows only the beginning of their names.
 
 The points `delivery_interval-5_reorder_threshold-2` and `delivery_interval-10_reorder_threshold-2` both
-appear as `delivery_inter`. Users' scripts find runs by those names, so the names cannot change. The list's
+appear as `delivery_inter`. A run's name is its point's label, as in all other outputs. The list's
 widest default column is *Dataset*, which shows the inputs of a run. So each such point gets its values as an
 input, such as `delivery_interval 5, reorder_threshold 2`.
 """

@@ -4,26 +4,18 @@
 - The parallel coordinates plot uses the parameters that differ, and the first metric that all runs
   have.
 
-The page opens on the parallel coordinates plot, which omits settings that are equal for all points.
-All settings of a point are therefore logged as parameters, including unset values and hashes,
-because scripts read `params.code` or `params.collect.file`. The drawback is that the scatter plot
-starts with one of these settings. Hashes and quorumlab's internal settings are also logged as tags,
-such as `quorumlab.code`, which scripts read as well.
+Each value has one name, because a plot would show a copy as a further axis.
 
-All metrics are logged too, because scripts search for `cpu_seconds` and `live/finished`. To make
-the plots show an outcome instead, outcomes are logged with names like `Outcome/ill.max`, which sort
-before those metrics. A model without outcomes, such as the built-in one, has its first metric there.
-`Result/ill` is a copy of the first metric's last value, which scripts of earlier releases read.
+Hashes and the settings that quorumlab fills in by itself are tags, such as `quorumlab.code`, and
+settings that no point has set are left out. The first parameter is then usually one of the model's.
 
-MLflow includes a parent run when it compares the children, so the experiment's run needs these
-metrics too. That parent run's outcomes are NaN, which the plots omit. If they were numbers, the
-parent would be drawn as an extra point at the highest value of each swept parameter. So every run
-logs an outcome first, also while it is live. The parent's `Result/ill` is the mean over its points, as in
-earlier releases.
+An outcome has a name like `Outcome/wait` or `Outcome/ill.max`, which sorts before the other metrics,
+such as `cpu_seconds`. A model without outcomes, such as the built-in one, has its first metric there.
 
-Parameters are not copied under a name that sorts first, because the parallel coordinates plot would
-show both the original and the copy. Parameters cannot be renamed either, because users' scripts
-search by them.
+MLflow includes a parent run when it compares the children, so the experiment's run needs the
+outcomes too. Their values there are NaN, which the plots omit. If they were numbers, the parent would
+be drawn as an extra point at the highest value of each swept parameter. So every run logs an outcome
+first, also while it is live.
 """
 
 from __future__ import annotations
@@ -44,8 +36,9 @@ from quorumlab.sim_core.runs.slices import PART
 from quorumlab.sim_core.text.escaping import mlflow_keys
 
 OWN = "parameters."
-RESULT = "Result/"
 OUTCOME = "Outcome/"
+STORED_COPY = "Result/"
+"""Prefix of a copy of the first metric, which runs in an existing store may have."""
 HASH = re.compile(r"[0-9a-f]{32,}")
 STARTED = "started"
 """Parameter with the experiment's start time, which distinguishes the points of two sweeps."""
@@ -56,6 +49,10 @@ OF_THE_RUN = re.compile(
 )
 """Matches the names of quorumlab's tags that do not represent settings."""
 UNSET = ("null", "", "[]", "{}")
+BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
+"""Key suffixes for the bounds of an interval, with the corresponding `Interval` attributes."""
+ENDINGS = BOUNDS | {"_range_low": "range_low", "_range_high": "range_high"}
+"""All key suffixes of a mean."""
 
 
 class Settings(NamedTuple):
@@ -75,11 +72,20 @@ def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
         | ({PART: run.origin.part} if run.origin.parts else {})
         for index, run in runs.items()
     }
-    keys = mlflow_keys(key for point_values in values.values() for key in point_values)
+    keys = mlflow_keys(
+        name
+        for point_values in values.values()
+        for name, value in point_values.items()
+        if name.startswith(OWN) or _as_text(value) not in UNSET
+    )
     return {
         index: _to_params_and_tags(point_values, keys, runs[index])
         for index, point_values in values.items()
     }
+
+
+def _as_text(value: object) -> str:
+    return value if isinstance(value, str) else json.dumps(value)
 
 
 def _to_params_and_tags(
@@ -87,20 +93,22 @@ def _to_params_and_tags(
 ) -> Settings:
     noted = Provenance.of(stored_model(run.config["model"])).noted_keys
     settings = Settings({}, {})
-    for name, value in sorted(values.items(), key=lambda pair: not pair[0].startswith(OWN)):
-        text = value if isinstance(value, str) else json.dumps(value)
-        settings.params[keys[name]] = text
-        is_noted = HASH.fullmatch(text) or name.partition(".")[0] in noted
-        if is_noted and not name.startswith(OWN):  # a parameter's value may look like a hash
+    for name in sorted(filter(keys.__contains__, values), key=lambda n: not n.startswith(OWN)):
+        text = _as_text(values[name])
+        is_noted = name.partition(".")[0] in noted and name not in run.point
+        # A parameter's value may look like a hash.
+        if (is_noted or HASH.fullmatch(text)) and not name.startswith(OWN):
             settings.tags[TAG + keys[name]] = text
+        else:
+            settings.params[keys[name]] = text
     return settings
 
 
 def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> dict[str, str]:
-    """Return a point's settings from its MLflow run, in the same form for all releases.
+    """Return a point's settings from its MLflow run, whether they are parameters or tags.
 
-    >>> old = published_settings({"model": "external", "collect.file": "null", "seed": "1"}, {})
-    >>> old == published_settings({"started": "Jan 02", "seed": "1"}, {"quorumlab.model": "external"})
+    >>> stored = published_settings({"model": "external", "collect.file": "null", "seed": "1"}, {})
+    >>> stored == published_settings({"started": "Jan 02", "seed": "1"}, {"quorumlab.model": "external"})
     True
     """
     settings = {
@@ -110,9 +118,23 @@ def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> di
     }
     for key, text in tags.items():
         name = key.removeprefix(TAG)
-        if key.startswith(TAG) and not OF_THE_RUN.fullmatch(name):
+        if key.startswith(TAG) and not OF_THE_RUN.fullmatch(name) and text not in UNSET:
             settings[name] = text
     return settings
+
+
+def published_results(metrics: Mapping[str, float]) -> dict[str, float]:
+    """Return a point's metrics from its MLflow run, each once, and outcomes without their prefix.
+
+    >>> published_results({"Outcome/wait": 2.0, "Result/wait": 2.0, "wait": 2.0, "Outcome/n": 1.0})
+    {'wait': 2.0, 'n': 1.0}
+    """
+    results = {}
+    for key, value in metrics.items():
+        name = key.removeprefix(OUTCOME)
+        if not key.startswith(STORED_COPY):
+            results[name if metrics.get(name, value) == value else key] = value
+    return results
 
 
 def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:
@@ -137,7 +159,7 @@ def outcome_keys(names: Iterable[str]) -> dict[str, str]:
     distinct = {
         name: short_name if uses[short_name] == 1 else name for name, short_name in readable.items()
     }
-    keys = mlflow_keys(distinct.values())
+    keys = mlflow_keys(distinct.values(), list(ENDINGS))
     return {name: OUTCOME + keys[short_name] for name, short_name in distinct.items()}
 
 

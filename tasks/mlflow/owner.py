@@ -5,14 +5,13 @@ experiment of the same name. Each run therefore has a *mark*: a tag with the ide
 workspace (`system/folders/workspace_identity.py`). A copy of a workspace has a different identity.
 The copy owns the runs in its `mlflow.db`, but none of the original's runs on a shared server.
 
-Releases up to 0.2.0 wrote no mark. A run from such a release gets a mark if the ledger shows that
-the run is ours. Otherwise the run is left unchanged, because a duplicate does less harm than
-deleting a colleague's run.
+A run without our mark is never changed or deleted, because a duplicate does less harm than deleting a
+colleague's run.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -20,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.run_queries import each_run, mlflow_runs
+from quorumlab.sim_core.ledger.run_queries import mlflow_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace_identity import MARK, Identity, provide_identity
@@ -41,8 +40,6 @@ BEGAN = "mlflow.quorumlab.began"
 """Tag with the creation time, which distinguishes experiments that have had the same name."""
 CALLER = "mlflow.quorumlab.caller"
 """Tag with the calling program's MLflow run. Each such run gets a separate copy of the results."""
-FIRST_RELEASE = "quorumlab.state"
-"""Tag found only on runs from the first release. Their layout differs, so they are not replaced."""
 
 
 @dataclass(frozen=True)
@@ -101,23 +98,17 @@ class Owner:
             marks |= {
                 tags[MARK] for tags in recorded_tags if MARK in tags and self._has_same_start(tags)
             }
-        owned_ids = {run.info.run_id for run in runs if run.data.tags.get(MARK) in marks}
-        has_unmarked = any(MARK not in run.data.tags for run in runs)
-        # A copied workspace has the same ledger as the original. An entry in that ledger therefore
-        # does not prove that the copy owns a run on a server.
-        if has_unmarked and (self.is_local or not self._identity.copied_from):
-            owned_ids |= set(self._owned_unmarked_ids(runs, owned_ids))
-        return [run for run in runs if run.info.run_id in owned_ids]
+        return [run for run in runs if run.data.tags.get(MARK) in marks]
 
     def claim(self, client: MlflowClient, runs: Sequence[Run]) -> None:
-        """Tag the runs as belonging to this workspace.
+        """Give runs that were copied with the workspace the mark of this copy.
 
         Call this before a publication replaces the runs' IDs in the ledger.
         """
-        unmarked = [run for run in runs if run.data.tags.get(MARK) != self.mark]
+        copied = [run for run in runs if run.data.tags.get(MARK) != self.mark]
         # The runs that the ledger records are marked last. If the command is killed halfway, they
         # are needed to identify the other runs.
-        for run in sorted(unmarked, key=self._is_recorded):
+        for run in sorted(copied, key=self._is_recorded):
             client.set_tag(run.info.run_id, MARK, self.mark)
 
     @cached_property
@@ -136,29 +127,6 @@ class Owner:
 
     def _has_same_start(self, tags: Mapping[str, str]) -> bool:
         return tags.get(BEGAN) == repr(self.experiment.created_at)
-
-    def _owned_unmarked_ids(self, runs: Sequence[Run], marked: set[str]) -> Iterator[str]:
-        """Yield the IDs of unmarked runs that an earlier release published for this experiment."""
-        rows = each_run(self.ledger, self.experiment.name)
-        starts = {round(1e3 * row.claimed_at) for row in rows if row.claimed_at}
-        parents = {run.data.tags.get(PARENT) for run in runs if self._is_recorded(run)}
-        follows_ours = False
-        for run in sorted(runs, key=lambda run: (run.info.start_time, _is_whole(run))):
-            tags = run.data.tags
-            if MARK in tags:
-                is_ours = run.info.run_id in marked
-            elif BEGAN in tags:
-                is_ours = self._has_same_start(tags)
-            elif _is_whole(run) and FIRST_RELEASE not in tags:
-                # Release 0.1 created the experiment's run right after the runs of its points.
-                is_ours = self.is_local or follows_ours
-            else:
-                is_known = self._is_recorded(run) or run.info.run_id in parents
-                is_ours = self.is_local or is_known or _start_ms(run) in starts
-            if is_ours and MARK not in tags:
-                yield run.info.run_id
-            if BEGAN not in tags and FIRST_RELEASE not in tags:  # a run of 0.1
-                follows_ours = is_ours
 
 
 def owner_of(
@@ -179,13 +147,3 @@ def owner_of(
     is_local = tracking_address(tracking, workspace) == local_address
     callers_run = tracking.caller.run_id if tracking.caller else ""
     return Owner(ledger, experiment, workspace, is_local, callers_run)
-
-
-def _is_whole(run: Run) -> bool:
-    return bool(run.data.tags.get(KIND) == "experiment")
-
-
-def _start_ms(run: Run) -> int:
-    """Return the start time of a run's simulation. Release 0.1 stored it only in the metrics."""
-    times = [metric.timestamp for metric in run.data.to_proto().metrics]
-    return int(run.info.start_time if FIRST_RELEASE in run.data.tags else min(times, default=0))

@@ -26,7 +26,7 @@ publication then finds every run up to date.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -46,6 +46,7 @@ from quorumlab.tasks.mlflow.additions import (
     PARENT,
     additions_to,
     copy_additions,
+    has_record,
     record_of,
 )
 from quorumlab.tasks.mlflow.client import (
@@ -75,11 +76,9 @@ from quorumlab.tasks.mlflow.groups import (
 )
 from quorumlab.tasks.mlflow.job import Job, Published, Written
 from quorumlab.tasks.mlflow.list_names import listed_names, show_names
-from quorumlab.tasks.mlflow.old_views import delete_view
 from quorumlab.tasks.mlflow.owner import (
     CONTENT,
     EXPERIMENT,
-    FIRST_RELEASE,
     KIND,
     SUBJECT,
     Owner,
@@ -173,11 +172,9 @@ def publish_experiment(
             current_parent = first_parent or complete[point.digest].data.tags.get(PARENT)
             if current_parent != ids[WHOLE]:
                 client.set_tag(ids[point.subject], PARENT, ids[WHOLE])
-        settings = {key for content in contents for key in content.params}
-        earlier_labels = {r.mlflow_run_id: r.label for r in whole.records if r.mlflow_run_id}
         replaceable.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
-        for old, successor in _successors(replaceable, contents, ids, earlier_labels):
-            _retire(target, old, successor, settings)
+        for old, successor in _successors(replaceable, contents, ids):
+            _retire(target, old, successor)
         point_ids = {point.name: ids[point.subject] for point in points}
         show_names(client, listed_names([point.records[0] for point in points]), point_ids)
     return Published(point_ids, ids[whole.subject], problems)
@@ -214,9 +211,7 @@ def _replaceable(runs: Sequence[Run]) -> list[Run]:
     return [
         run
         for run in runs
-        if CONTENT in run.data.tags
-        and FIRST_RELEASE not in run.data.tags
-        and run.data.tags.get(KIND) != SUPERSEDED
+        if CONTENT in run.data.tags and has_record(run) and run.data.tags.get(KIND) != SUPERSEDED
     ]
 
 
@@ -310,26 +305,19 @@ def _paths_to_upload(folder: Path) -> list[Path]:
 
 
 def _successors(
-    runs: Sequence[Run],
-    contents: Sequence[Content],
-    ids: Mapping[str, str],
-    labels: Mapping[str, str],
+    runs: Sequence[Run], contents: Sequence[Content], ids: Mapping[str, str]
 ) -> Iterator[tuple[Run, str | None]]:
-    """Yield each outdated run with the ID of the run that replaces it, or None.
-
-    `labels` maps the MLflow run IDs in the ledger to point labels. It is needed for runs from
-    quorumlab 0.1, which have no tag that identifies their point.
-    """
+    """Yield each outdated run with the ID of the run that replaces it, or None."""
     ids_by_name = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
     current = set(ids.values())
     for run in runs:
         if run.info.run_id not in current:
             tags = run.data.tags
-            name = labels.get(run.info.run_id, tags.get(NAME, run.info.run_name))
+            name = tags.get(NAME, run.info.run_name)
             yield run, ids.get(tags.get(SUBJECT, "")) or ids_by_name.get(f"{tags.get(KIND)} {name}")
 
 
-def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:
+def _retire(target: Target, old: Run, successor: str | None) -> None:
     """Copy users' additions to the successor, and delete the old run.
 
     If the additions cannot be copied, the old run is kept and marked as superseded.
@@ -343,14 +331,14 @@ def _retire(target: Target, old: Run, successor: str | None, settings: Collectio
     is_redundant = False
     has_files = False
     with target.optional_files(run):
-        added = additions_to(client, run, successor, settings)
+        added = additions_to(client, run)
         has_files = bool(added and added.files)
         is_redundant = not added or bool(successor and copy_additions(client, added, successor))
     if successor:
         client.set_tag(run, REPLACED_BY, successor)
     if is_redundant:
         with unless_forbidden():
-            if has_files or SUBJECT not in old.data.tags:  # links to a user's files keep working
+            if has_files:  # links to a user's files keep working
                 client.delete_run(run)
             else:
                 _delete(client, [old], target.workspace)
@@ -392,7 +380,6 @@ def delete_published(
             for run in owned_runs:
                 end_run(client, run)
             _delete(client, owned_runs, workspace)
-            delete_view(client, group, owner, is_name_shared=len(owned_runs) < len(same_name_runs))
             return len(same_name_runs) - len(owned_runs)
     return 0
 

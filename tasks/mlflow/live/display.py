@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import statistics
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -32,7 +31,6 @@ from quorumlab.tasks.mlflow.client import (
 )
 from quorumlab.tasks.mlflow.completion import (
     KINDS,
-    MEAN,
     PLANNED,
     LiveRuns,
     counts,
@@ -48,8 +46,8 @@ from quorumlab.tasks.mlflow.creation import end_run
 from quorumlab.tasks.mlflow.descriptions import with_error
 from quorumlab.tasks.mlflow.groups import follow_renames, provide_group
 from quorumlab.tasks.mlflow.list_names import listed_names, show_names
-from quorumlab.tasks.mlflow.live.tally import PointTally, Tally
-from quorumlab.tasks.mlflow.names import RESULT, first_result, outcome_keys
+from quorumlab.tasks.mlflow.live.tally import Tally
+from quorumlab.tasks.mlflow.names import outcome_keys
 from quorumlab.tasks.mlflow.owner import BEGAN, KIND, Owner, owner_of
 from quorumlab.tasks.mlflow.reminders import Reminder
 
@@ -100,9 +98,9 @@ class Display:
         self._waiting |= dict.fromkeys(tally.read(changed))
         if all(point.is_published for point in tally.points.values()):
             return
-        keys = tally.main_keys()
+        keys = outcome_keys(filter(None, [tally.first_metric()]))
         due = {index: self._point_metrics(index, keys) for index in self._next_points()}
-        whole = self._first_metrics(None, keys) | counts(tally.states)
+        whole = dict.fromkeys(keys.values(), math.nan) | counts(tally.states)
         whole[PLANNED] = n_planned
         if whole != self._sent.get(WHOLE):
             due = {WHOLE: whole} | due
@@ -139,17 +137,7 @@ class Display:
         point = self._tally.points[index]
         if not any(point.states[state] for state in ENDED):
             return {}
-        means = {MEAN + key: point.mean(name) for name, key in keys.items()}
-        return self._first_metrics(point, keys) | means | counts(point.states)
-
-    def _first_metrics(self, point: PointTally | None, keys: Mapping[str, str]) -> dict[str, float]:
-        """Return the `Outcome/` and `Result/` of a point or of the parent, or {} until their name is known."""
-        points = [point] if point else list(self._tally.points.values())
-        if (name := first_result(keys, points[0].first)) is None:
-            return {}
-        means = [each.mean(name) for each in points if name in each.means]
-        mean = statistics.mean(means) if means else math.nan
-        return {outcome_keys([name])[name]: mean if point else math.nan, RESULT + keys[name]: mean}
+        return {key: point.mean(name) for name, key in keys.items()} | counts(point.states)
 
     def _next_points(self) -> list[int]:
         """Return the points to send: those with a new error or results, then unsent points."""
@@ -267,7 +255,7 @@ def end_runs(ledger: Ledger, file: Path) -> None:
                     with optional_files(
                         client, tracking, run.info.run_id, []
                     ):  # keep the run on error
-                        if not additions_to(client, run.info.run_id, None, ()):
+                        if not additions_to(client, run.info.run_id):
                             with unless_forbidden():
                                 client.delete_run(run.info.run_id)
     file.unlink(missing_ok=True)

@@ -18,10 +18,8 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings, from_json
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
-from quorumlab.sim_core.text.escaping import mlflow_keys
-from quorumlab.tasks.mlflow.content import RANGES
-from quorumlab.tasks.mlflow.curves import BOUNDS
 from quorumlab.tasks.mlflow.descriptions import error_of_run
+from quorumlab.tasks.mlflow.names import first_result
 
 
 @dataclass
@@ -102,13 +100,13 @@ class Tally:
             self._count(row)
         self._ended.update(row.point for row in rows if row.state in ENDED)
 
-    def main_keys(self) -> dict[str, str]:
-        """Return the MLflow key of each main metric."""
-        keys = mlflow_keys(self._metrics, [*BOUNDS, *RANGES])
+    def first_metric(self) -> str | None:
+        """Return the metric whose mean the live runs show, or None until a run has finished."""
         # Records have the length metric only if they are read together with a run that stopped
         # early.
         named = tuple(name for name in self._meanings.named if name != LENGTH)
-        return {name: keys[name] for name in replace(self._meanings, named=named).main(keys)}
+        main = replace(self._meanings, named=named).main(self._metrics)
+        return first_result(main, next(iter(self.points.values())).first)
 
     def _is_in_mean(self, row: RunRow) -> bool:
         return self.has_means and row.state == State.FINISHED

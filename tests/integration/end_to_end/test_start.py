@@ -95,7 +95,7 @@ def test_library_is_imported_for_all_workers_and_for_the_independent_check(forke
 
 
 def published(program):
-    query = "SELECT name, key, value FROM runs JOIN latest_metrics USING (run_uuid) WHERE key LIKE 'end%'"
+    query = "SELECT name, key, value FROM runs JOIN latest_metrics USING (run_uuid) WHERE key LIKE '%end%'"
     with closing(sqlite3.connect(program.workspace / "mlflow.db")) as database:
         states = database.execute("SELECT status FROM runs").fetchall()
         return sorted(database.execute(query)), states

@@ -60,7 +60,7 @@ def test_summary_file_and_mlflow_have_no_such_means(results):
     assert [point["metrics"]["years"]["mean"] for point in points] == [3.5, None, 10.5, None]
     client = MlflowClient(f"sqlite:///{results.folder.parents[1] / 'mlflow.db'}")
     logged = [client.get_run(point["mlflow_run_id"]).data.metrics for point in points]
-    assert [metrics.get("years") for metrics in logged] == [3.5, None, 10.5, None]
+    assert [metrics.get("Outcome/years") for metrics in logged] == [3.5, None, 10.5, None]
     of_survivors = {
         key: value for key, value in logged[-1].items() if "wait" in key or "queue" in key
     }

@@ -112,12 +112,12 @@ def published(database: Path) -> dict[str, Any]:
                 "SELECT key, step, timestamp, value, is_nan FROM metrics WHERE run_uuid = ?",
                 (uuid,),
             )
-            by_the_clock = (*CLOCK_AND_RESOURCES, "live/", "Result/", "Outcome/")
+            by_the_clock = (*CLOCK_AND_RESOURCES, "live/", "Outcome/")
             rows = [row for row in metrics if not row[0].startswith(by_the_clock)]
             # The first result has a curve if it was watched, but must end at the same value.
             last = (
                 "SELECT key, value FROM latest_metrics WHERE run_uuid = ? "
-                "AND (key GLOB 'Result/*' OR key GLOB 'Outcome/*') ORDER BY key"
+                "AND key GLOB 'Outcome/*' ORDER BY key"
             )
             start = min((row[2] for row in rows), default=0)
             history = sorted((key, step, at - start, *rest) for key, step, at, *rest in rows)

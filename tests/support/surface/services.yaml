@@ -16,7 +16,7 @@ mlflow:
         - quorumlab.uncommitted_changes
         - quorumlab.workspace
       params: [parameters.boats, parameters.quota, simulation.steps, seed, started]
-      metrics: [stock, stock_ci_low, stock_ci_high, steps/stock, steps/stock_ci_low, steps/stock_ci_high]
+      metrics: [steps/stock, steps/stock_ci_low, steps/stock_ci_high]
       files: [replicates.csv]
     - experiment: example
       filter: tags.quorumlab.experiment = 'small' AND tags.quorumlab.kind = 'point'
@@ -60,8 +60,8 @@ mlflow:
     - experiment: model
       filter: tags.quorumlab.experiment = 'shop' AND run_name = 'days-7'
       runs: [days-7]
-      params: [code]
-      metrics: [Outcome/rate, Result/rate]
+      tags: [quorumlab.code]
+      metrics: [Outcome/rate, Outcome/rate_ci_low, Outcome/rate_ci_high]
 
   built-in model: # guides/mlflow.md
     - experiment: experiment
@@ -82,7 +82,7 @@ mlflow:
       runs: [size-1, size-2]
       parents: [mine, mine]
       params: [parameters.size]
-      metrics: [live/finished, live/failed, live/planned, live/mean/y, Result/y]
+      metrics: [live/finished, live/failed, live/planned, Outcome/y]
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'live_experiment' AND status = 'RUNNING'
       runs: [mine]
@@ -95,15 +95,15 @@ mlflow:
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine' AND tags.quorumlab.kind = 'point'
       runs: [size-1, size-2]
-      metrics: [live/finished, live/mean/y]
+      metrics: [live/finished, Outcome/y]
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine' AND status = 'FINISHED'
       runs: [size-1]
-      metrics: [y]
+      metrics: [Outcome/y]
     - experiment: live
       filter: tags.quorumlab.experiment = 'mine'
       runs: [mine, size-1, size-2]
-      metrics: [Result/y]
+      metrics: [Outcome/y]
 
   stopped: # the same section
     - experiment: live

@@ -113,7 +113,7 @@ def test_run_with_a_logged_model_stays_beside_its_successor(folder):
     assert named(folder, "none").inputs.dataset_inputs[0].dataset.name == "survey"
 
 
-def test_replicates_and_superseded_runs_have_the_names_that_releases_taught(folder, database):
+def test_replicates_and_superseded_runs_have_the_names_of_the_manual(folder, database):
     server = ("tracking=mlflow_server", f"tracking.uri='sqlite:///{shutil.copy(database, folder)}'")
     settings = (*server, "tracking.replicates=true", "tracking.prefix=/Shared/")
     run(folder, *settings, "experiment.replicates=1")

@@ -1,7 +1,6 @@
 """A sweep is laid out as MLflow's users expect, in the workspace's store or in the caller's."""
 
 import getpass
-import json
 import math
 import os
 import re
@@ -20,11 +19,6 @@ from tests.support.commands.inline import call, own_environment
 MODEL = "def shop(speed=1, limit=5, seed=0): return {'speed': speed, 'wait': 10 / speed + seed % 2}"
 QUICK = ("executor=inline", "output.plots=false", "validation=off", "check_seed=false")
 PARENT = "mlflow.parentRunId"
-PARAMETERS_OF_0_5 = {
-    *("code", "model", "program", "seed", "seed_parameter", "seed_type", "seeding", "steps"),
-    *("collect.attributes", "collect.file", "collect.names", "simulation.steps"),
-}
-"""What release 0.5.0 has logged for such a model, besides its own parameters."""
 
 
 def sweep(folder, *overrides, seeds=(1, 2), **options):
@@ -74,9 +68,11 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
     assert {run.info.user_id for run in (whole, *points)} == {getpass.getuser()}
     assert {point.data.params["parameters.limit"] for point in points} == {"null", "3"}
     for run in (whole, *points):
-        assert run.data.params.keys() >= PARAMETERS_OF_0_5
-        for key in ("code", "model", "seeding"):
-            assert run.data.params[key] == run.data.tags[f"quorumlab.{key}"]
+        others = {key for key in run.data.params if not key.startswith("parameters.")}
+        assert others <= {"program", "seed", "simulation.steps", "started", "steps"}
+        assert not [
+            key for key in run.data.metrics if key.endswith("wait") and "Outcome" not in key
+        ]
         assert min(run.data.metrics) == next(iter(run.data.metrics)) == "Outcome/wait"
         assert len(run.data.tags["quorumlab.code"]) == 64
         assert run.info.run_id in whole.data.tags["mlflow.note.content"] or run is whole
@@ -85,9 +81,9 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
         k for point in points for k, _ in point.data.params.items() - whole.data.params.items()
     }
     assert differing == {"parameters.limit", "parameters.speed"}
-    for key in ("Outcome/wait", "Result/wait"):
-        assert {point.data.metrics[key] for point in points} == {10.5, 5.5}
-    assert whole.data.metrics["Result/wait"] == 8
+    assert {point.data.metrics["Outcome/wait"] for point in points} == {10.5, 5.5}
+    # The scatter plot takes the first parameter in the alphabet.
+    assert {min(point.data.params) for point in points} == {"parameters.limit"}
     assert math.isnan(whole.data.metrics["Outcome/wait"])  # so no plot takes the parent for a point
 
 
@@ -103,6 +99,7 @@ def test_points_have_the_peak(folder, words, key):
     points = [run for run in runs_in(client_of(folder), "town") if PARENT in run.data.tags]
     assert sorted(point.data.metrics[key] for point in points) == [5, 9]
     assert min(points[0].data.metrics) == key
+    assert points[0].data.metrics["ill"] == 0
 
 
 def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):
@@ -116,21 +113,6 @@ def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):
     assert tree_of(runs_in(client, "model")) == wanted
     sweep(folder, name="e", parameters={"speed": [1, 2, 4]})
     assert tree_of(runs_in(client, "model")) == [*wanted, ("speed-4", "e")]
-
-
-def test_a_key_names_the_experiment_and_an_old_view_goes_with_its_runs(folder):
-    sweep(folder, "experiment.title=queues", name="e")
-    client = client_of(folder)
-    run = runs_in(client, "queues")[0]
-    wanted = f"tags.`quorumlab.experiment` = 'e' AND tags.`quorumlab.workspace` = '{run.data.tags['quorumlab.workspace']}'"
-    for name, search in (("e", wanted), ("mine", "")):
-        view = {"name": name, "state": json.dumps({"searchFilter": search})}
-        client.set_experiment_tag(
-            run.info.experiment_id, f"mlflow.sharedViewState.{name}", json.dumps(view)
-        )
-    assert call("clean", "e", "--yes", "--workspace", str(folder)).code == 0
-    tags = client.get_experiment_by_name("queues").tags
-    assert [key for key in tags if "View" in key] == ["mlflow.sharedViewState.mine"]
 
 
 def test_each_run_of_the_caller_gets_the_sweep(folder, store):
@@ -197,17 +179,20 @@ def test_compare_reads_the_points_of_several_sweeps_as_runs(folder, store):
             seeds=[None],
             replicates=1,
         )
-    # The same sweep as release 0.5.0 has published it.
+    # A stored copy of the sweep, with empty parameters, hashes as parameters, and plain metrics.
     for run in store.search_runs(
         [store.get_experiment_by_name("q").experiment_id], "params.seed = '1'"
     ):
         params = {k: v for k, v in run.data.params.items() if k != "started"}
+        params |= {
+            k: run.data.tags[f"quorumlab.{k}"] for k in ("code", "model", "stamp", "seeding")
+        }
         old = store.create_run(
             run.info.experiment_id, tags={"quorumlab.kind": run.data.tags["quorumlab.kind"]}
         )
         for key, value in (params | {"seed": "3", "collect.file": "null"}).items():
             store.log_param(old.info.run_id, key, value)
-        store.log_metric(old.info.run_id, "wait", run.data.metrics.get("wait", 0))
+        store.log_metric(old.info.run_id, "wait", run.data.metrics["Outcome/wait"])
         store.set_terminated(old.info.run_id)
     done = call("compare", "mlflow:q", "--metric", "wait")
     assert "2 points with 3 runs each" in done.out, done.out + done.err
@@ -215,4 +200,3 @@ def test_compare_reads_the_points_of_several_sweeps_as_runs(folder, store):
     mlflow.search_runs(experiment_names=["q"], filter_string=today).to_csv("runs.csv")
     done = call("compare", "runs.csv")
     assert "2 points with 2 runs each" in done.out, done.out + done.err
-    assert "Result/" not in done.out

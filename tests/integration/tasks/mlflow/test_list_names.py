@@ -20,7 +20,7 @@ def test_long_labels_are_listed_by_their_values_and_found_by_their_names(tmp_pat
         for size in (2, 3)
     }
     (found,) = client.search_runs(groups, "run_name = 'delivery_interval-10_size-3'")
-    assert found.data.metrics["y"] == 30
+    assert found.data.metrics["Outcome/y"] == 30
     assert found.data.tags["mlflow.runName"] == "delivery_interval-10_size-3"
 
     # The values are not taken for a user's data set, which would be copied to the successor.

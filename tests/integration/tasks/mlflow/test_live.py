@@ -1,6 +1,5 @@
 """MLflow shows an experiment while it runs, and the same runs get its results."""
 
-import math
 import shutil
 import time
 from contextlib import suppress
@@ -110,16 +109,12 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     lost = ["no update"]
     seen = watch(SWEEP[0], "experiment.seeds=[10,13,40]", then=add).seen
     assert seen[0]["size-2"].data.params["parameters.size"] == "2"
-    results = {name: each.data.metrics["Result/y"] for name, each in seen[1].items()}
-    assert results == {"size-1": 10, "size-2": 20, "mine": 15}
+    assert [seen[1][f"size-{n}"].data.metrics["Outcome/y"] for n in (1, 2)] == [10, 20]
     # The failed run leaves its point without a mean.
-    results = {name: str(each.data.metrics.pop("Result/y")) for name, each in seen[-1].items()}
-    assert results == {"size-1": "21.0", "size-2": "nan", "mine": "nan"}
     outcomes = {name: str(each.data.metrics.pop("Outcome/y")) for name, each in seen[-1].items()}
     assert outcomes == {"size-1": "21.0", "size-2": "nan", "mine": "nan"}
-    assert math.isnan(seen[-1]["size-2"].data.metrics.pop("live/mean/y"))
     assert {name: each.data.metrics for name, each in seen[-1].items()} == {
-        "size-1": {"live/finished": 3, "live/failed": 0, "live/planned": 3, "live/mean/y": 21},
+        "size-1": {"live/finished": 3, "live/failed": 0, "live/planned": 3},
         "size-2": {"live/finished": 2, "live/failed": 1, "live/planned": 3},
         "mine": {"live/finished": 5, "live/failed": 1, "live/planned": 6, "grade": 2},
     }
@@ -129,16 +124,24 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     for name, each in final.items():  # MLflow opens on the first metric, and draws no NaN
         first, value = next(iter(each.data.metrics.items()))
         assert (first, str(value)) == ("Outcome/y", outcomes[name])
-        assert str(each.data.metrics["Result/y"]) == results[name]
+        assert "y" not in each.data.metrics
     for runs in (seen[0], final):
         assert runs["size-2"].data.tags["mlflow.parentRunId"] == runs["mine"].info.run_id
     assert by_name(folder, "FAILED").keys() == {"size-2", "mine"}
-    assert [y.value for y in client.get_metric_history(final["size-1"].info.run_id, "y")] == [21]
     run(folder, ProgressListener(), SWEEP[0], "experiment.seeds=[10,13,40,1]")
     whole = by_name(folder)["mine"]
     expect_annotations(client, whole)
     note = whole.data.tags["mlflow.note.content"].replace(str(folder.parent), "")
     assert "live" not in str([whole.data.metrics, note.replace(folder.name, "")])
+
+
+def test_live_mean_of_a_last_value_gives_way_to_the_peak(folder, watch):
+    course = "[size * max(0, 8 - abs(day - 8)) for day in range(30)]"
+    Path("model.py").write_text(f"def run(size=1, seed=0): return dict(ill={course})")
+    assert watch(*SWEEP).seen[-1]["size-2"].data.metrics["Outcome/ill"] == 0
+    metrics = by_name(folder)["size-2"].data.metrics
+    assert next(iter(metrics.items())) == ("Outcome/ill.max", 16)
+    assert (metrics["ill"], "Outcome/ill" in metrics) == (0, False)
 
 
 @pytest.mark.nightly
@@ -154,7 +157,7 @@ def test_killed_extension_leaves_the_result_and_is_continued(folder, watch):
     end_left_runs(folder)
     assert (results(), ids(by_name(folder, "KILLED"))) == (before, live)
     assert ids(watch(*more).seen[0]) == ids(by_name(folder)) == live
-    assert by_name(folder, "FINISHED")["size-2"].data.metrics["y"] == mean([20, 40, 60, 80])
+    assert by_name(folder, "FINISHED")["size-2"].data.metrics["Outcome/y"] == mean([20, 40, 60, 80])
 
 
 def test_updates_go_on_after_a_failure_and_a_deleted_run(folder, watch, monkeypatch):
@@ -175,7 +178,7 @@ def test_updates_go_on_after_a_failure_and_a_deleted_run(folder, watch, monkeypa
 def test_process_shows_a_run_and_ends_it_after_an_error(folder, database, monkeypatch):
     class Waiting(ProgressListener):
         def ended(self, *_):
-            while not any("live/mean/y" in each.data.metrics for each in by_name(folder).values()):
+            while not any("Outcome/y" in each.data.metrics for each in by_name(folder).values()):
                 time.sleep(0.3)
             assert not list(left_reminders(folder)), "it is alive"
             raise ZeroDivisionError

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import shutil
-import tarfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from unittest.mock import MagicMock
 
 import pytest
 from mlflow import MlflowClient
@@ -16,8 +14,6 @@ from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.sim_core.built_in.adapter import identity
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.history.nights import Night, publish_night
-from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
-from tests.integration.tasks.mlflow.test_tracking import KilledError
 from tests.support.commands.inline import call, own_environment, run_inline
 from tests.support.commands.program import kill_everything
 from tests.support.services.mlflow_server import start_mlflow
@@ -61,7 +57,7 @@ class Server:
         return {run.info.run_id: run.data.tags for run in found}
 
     def unmark(self, runs: set[str]) -> None:
-        """Make runs look as quorumlab 0.2.0 wrote them."""
+        """Take the workspace's mark from runs."""
         for run, tags in self.runs().items():
             if run in runs and MARK in tags:
                 self.client.delete_tag(run, MARK)
@@ -115,26 +111,16 @@ def test_copy_of_a_workspace_leaves_the_runs_of_its_original(store, folder):
     assert store.runs() == before
 
 
-def test_runs_without_a_mark_are_told_apart_also_after_a_kill(store, folder, monkeypatch):
-    store.unmark(store.run(folder / "theirs"))
-    before = store.runs()
+def test_runs_without_a_mark_are_neither_replaced_nor_deleted(store, folder):
     store.unmark(store.run(folder / "ours"))
-    with monkeypatch.context() as patch:
-        patch.setattr(MlflowClient, "delete_run", MagicMock(side_effect=KilledError))
-        with pytest.raises(KilledError):
-            store.run(folder / "ours", replicates=2)
-    store.run(folder / "ours", replicates=2)
-    assert len(store.runs()) == 4
-    store.unmark(set(store.runs()))
+    before = store.runs()
+    assert len(store.run(folder / "ours", replicates=2)) == 2
     clean(folder / "ours")
     assert store.runs() == before
 
 
 def test_experiment_that_starts_over_renames_only_its_own_runs(store, folder, monkeypatch):
     theirs = store.run(folder / "theirs")
-    store.unmark(theirs)
-    for run in theirs:  # as in quorumlab 0.1
-        store.client.delete_tag(run, "mlflow.quorumlab.began")
     before, kept = store.runs(), store.run(folder / "ours")
     monkeypatch.setattr(identity, "model_version", lambda: "another")
     store.run(folder / "ours")
@@ -151,25 +137,3 @@ def test_folders_of_one_ledger_replace_each_others_runs(store, folder, postgres)
     assert store.runs().keys() == theirs | mine
     clean(folder / "one")
     assert store.runs().keys() == theirs
-
-
-@pytest.mark.parametrize("release", ["ab4ed16", "5c4aa13"])
-def test_runs_of_a_release_are_recognised_outside_of_the_workspace(folder, release):
-    with tarfile.open(ARCHIVES / f"{release}-sqlite.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
-    workspace = folder / "workspace"
-    address = f"sqlite:///{(workspace / 'mlflow.db').rename(folder / 'shared.db')}"
-    server = Server(MlflowClient(address), "experiment")
-    with opened(workspace) as (_, ledger):
-        tracking = {"tracking": {"kind": "mlflow_server", "uri": address}}
-        ledger.set_experiment("sweep", config=ledger.experiment("sweep").config | tracking)
-    ours = [run for run, tags in server.runs().items() if tags["quorumlab.experiment"] == "sweep"]
-    others = server.runs().keys() - set(ours)
-    for run in map(server.client.get_run, reversed(ours)):  # a colleague's, a day later
-        start = run.info.start_time + 86_400_000
-        tags = {k: v for k, v in run.data.tags.items() if k != "mlflow.parentRunId"}
-        others.add(server.client.create_run(run.info.experiment_id, start, tags).info.run_id)
-    with own_environment():
-        clean(workspace, "sweep")
-    assert ours
-    assert server.runs().keys() == others

@@ -100,7 +100,7 @@ def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> 
         data = runs[point["mlflow_run_id"]].data
         assert data.params["adversary"] == point["label"]
         means = {name: m["mean"] for name, m in point["metrics"].items() if m["mean"] is not None}
-        assert means.items() <= data.metrics.items()
+        assert means.items() <= {(k.removeprefix("Outcome/"), v) for k, v in data.metrics.items()}
         assert data.metrics["messages_sent_ci_low"] == point["metrics"]["messages_sent"]["ci_low"]
         assert len(client.get_metric_history(point["mlflow_run_id"], "steps/messages_sent")) == 10
         table = client.download_artifacts(point["mlflow_run_id"], "replicates.csv")

@@ -84,15 +84,15 @@ def test_points_of_one_sweep_and_of_two_are_compared(
         if name == "three-coins":
             picture("mlflow_runs")
     page.get_by_role("button", name="Compare", exact=True).first.click()
-    expect_comparison(page, 14, "code")  # the page opens on the first three parameters that differ
+    expect_comparison(page, 14)  # the page opens on the first three parameters that differ
 
 
-def expect_comparison(page: Page, n_runs: int, *more: str) -> None:
+def expect_comparison(page: Page, n_runs: int) -> None:
     """Check that both plots open on the result, and the parallel coordinates on the swept parameters."""
     expect(page.get_by_role("heading", name=f"Comparing {n_runs} Runs")).to_be_visible()
     for tab, names in (
         ("Scatter Plot", ()),
-        ("Parallel Coordinates Plot", ("parameters.spending", "parameters.traders", *more)),
+        ("Parallel Coordinates Plot", ("parameters.spending", "parameters.traders")),
     ):
         page.get_by_role("tab", name=tab).click()
         outcome = page.locator("svg:visible").get_by_text(re.compile("^Outcome/poor"))

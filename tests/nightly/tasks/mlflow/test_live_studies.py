@@ -60,15 +60,15 @@ def test_study_keeps_its_live_runs(folder, watch, study, monkeypatch):
     final = by_name(folder)
     assert ids(live) <= ids(final) == ids(by_name(folder, "FINISHED"))
     for name in live.keys() - {"mine"}:
-        assert live[name].data.metrics["live/mean/y"] == pytest.approx(
-            final[name].data.metrics["y"]
+        assert live[name].data.metrics["Outcome/y"] == pytest.approx(
+            final[name].data.metrics["Outcome/y"]
         )
 
 
 def test_mean_keeps_its_unit(watch):
     Path("model.py").write_text("import sys; print('y:', '2 s' if '10' in sys.argv else '500 ms')")
     seen = watch("program='python model.py {seed}'", SWEEP[1]).seen
-    assert seen[-1]["base"].data.metrics["live/mean/y"] == 1.25
+    assert seen[-1]["base"].data.metrics["Outcome/y"] == 1.25
 
 
 def test_other_steps_get_new_runs_and_a_failed_extension_leaves_none(folder, watch):
@@ -90,12 +90,12 @@ def test_run_with_a_part_of_its_results_is_ended_and_replaced(folder, watch, mon
     end_left_runs(folder)
     assert len(by_name(folder, "KILLED")) == 3
     run(folder, ProgressListener(), *SWEEP)
-    assert [by_name(folder)[f"size-{n}"].data.metrics["y"] for n in (1, 2)] == [15, 30]
+    assert [by_name(folder)[f"size-{n}"].data.metrics["Outcome/y"] for n in (1, 2)] == [15, 30]
 
 
 def test_own_metrics_under_live_get_a_run_without_live_values(folder, watch):
-    Path("model.py").write_text(MODEL.replace('"y"', '"live/finished"'))
-    watch(*SWEEP)
+    Path("model.py").write_text(MODEL.replace('"y"', '"y": 1, "live/finished"'))
+    watch(*SWEEP, "outcomes.double=2*y")
     point = by_name(folder)["size-2"].info.run_id
     assert [y.value for y in client_of(folder).get_metric_history(point, "live/finished")] == [30]
 
@@ -103,8 +103,8 @@ def test_own_metrics_under_live_get_a_run_without_live_values(folder, watch):
 def test_no_last_value_includes_a_quarantined_run(folder, watch):
     rule = "{type: expect_column_values_to_be_between, kwargs: {column: y, max_value: 25}}"
     seen = watch(*SWEEP, "validation.mode=strict", f"validation.expectations=[{rule}]").seen
-    assert seen[-1]["size-2"].data.metrics["live/mean/y"] == 30
+    assert seen[-1]["size-2"].data.metrics["Outcome/y"] == 30
     whole, partial = (by_name(folder)[f"size-{n}"].data.metrics for n in (1, 2))
-    assert (whole["y"], whole["live/mean/y"], whole["live/failed"]) == (15, 15, 0)
+    assert (whole["Outcome/y"], whole["live/failed"]) == (15, 0)
     assert ("y" in partial, partial["live/failed"]) == (False, 1)
-    assert math.isnan(partial["live/mean/y"])
+    assert math.isnan(partial["Outcome/y"])

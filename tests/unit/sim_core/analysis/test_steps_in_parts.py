@@ -32,8 +32,8 @@ def curves(series, name="y", most=100, **changes):
     ]
     tables = [frame(run, **{name: values}) for run, values in runs]
     groups = [[run for run, _ in runs if run.label == label] for label in series]
-    sums = {k: own.series[name] for k, own in sum_groups(lambda _: tables, groups, list, 1e150)}
-    found = short_curves(lambda _: tables, groups, [(name, sums)], most, 1e150)
+    sums = {k: own.series[name] for k, own in sum_groups(lambda _: tables, groups, list)}
+    found = short_curves(lambda _: tables, groups, [(name, sums)], most)
     return {label: found[name, k] for k, label in enumerate(series)}
 
 
@@ -58,7 +58,7 @@ def test_final_value_stands_in_where_any_point_has_a_value(monkeypatch):
 
 def test_gap_in_a_run_that_goes_on_stays_a_gap():
     found = curves({"a": [[1, nan, nan, nan], [3, 3, inf, 3]]}, details={"length": 4})["a"]
-    assert (found.n.tolist(), found.is_carried) == ([2, 1, 0, 1], False)
+    assert (found.n.tolist(), found.is_carried) == ([2, 1, 1, 1], False)
 
 
 def test_counts_add_up():
@@ -101,7 +101,7 @@ def test_reading_the_table_splits_no_run(tmp_path, monkeypatch):
 
 
 def test_spans_average_each_run_with_its_final_value():
-    found = curves({"a": [[1], [0, 4, 8], [6, inf, 1, 5]]}, most=2)["a"]
+    found = curves({"a": [[1], [0, 4, 8], [6, nan, 1, 5]]}, most=2)["a"]
     by_hand = np.array([[1, 1], [2, 8], [6, 3]])
     assert (found.steps.tolist(), found.width, found.is_carried) == ([0, 2], 2, True)
     assert found.mean == pytest.approx(by_hand.mean(axis=0))

@@ -27,6 +27,19 @@ def test_curves_are_means_of_spans_and_have_t_intervals():
     ]
 
 
+@pytest.mark.parametrize("rows", [2, 4])
+@pytest.mark.parametrize("start", [(np.inf, np.inf), (-np.inf, -np.inf), (np.inf, -np.inf)])
+def test_steps_with_an_infinite_run_have_no_mean(start, rows):
+    runs = [record("a", n, {}, horizon=4, steps=4) for n in range(3)]
+    tables = [
+        pd.DataFrame({"run_id": run.run_id, "label": "a", "step": range(4), "y": own})
+        for run, own in zip(runs, [[1.0] * 4, [*start, 2, 2], [3.0] * 4], strict=True)
+    ]
+    values = mean_curves(lambda _: tables, [runs], rows)[0].values([0] * rows)
+    assert {step >= 2 for *_, step in values} == {True}
+    assert {value for key, value, *_ in values if key == "steps/y"} == {2}
+
+
 def test_system_metrics_keep_the_mean_of_a_cycle(tmp_path, monkeypatch):
     times = pd.date_range("2020", periods=200, freq="s", tz="UTC")
     samples = pd.DataFrame({"time": times, "seconds": range(200), "cpu": [0, 100] * 100})
