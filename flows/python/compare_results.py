@@ -33,7 +33,7 @@ def changes_frame(
     group: str | None,
     where: Where,
 ) -> pd.DataFrame:
-    """Return a row for each point and metric, with the answer in `attrs["sentence"]`.
+    """Return a row for each point and outcome, with the answer in `attrs["sentence"]`.
 
     Args:
         workspace: The workspace that holds both experiments.

@@ -331,7 +331,7 @@ class Results(RunData, ResultCharts):
     ) -> pd.DataFrame:
         """Compare each point with a baseline, or with the same point in an earlier experiment.
 
-        The returned data frame has a row for each point and metric, with the difference, its
+        The returned data frame has a row for each point and outcome, with the difference, its
         confidence interval, the p-value and a verdict.
 
         Args:
@@ -342,7 +342,7 @@ class Results(RunData, ResultCharts):
                 point is then compared with the same point of that experiment, and
                 `attrs["sentence"]` of the data frame states the answer in words.
             metrics: The metrics or expressions to compare, such as `"max(queue)"`. The default is
-                the configured metrics, or else the main metrics.
+                the configured metrics, or else the outcomes of the answer.
             alpha: The family-wise error rate. The default comes from the configuration.
             smallest_effect: The smallest difference that matters, as a fraction of the baseline's
                 mean. For example, 0.05 means 5 %.
@@ -455,7 +455,7 @@ class Results(RunData, ResultCharts):
             baseline: The label of the point to compare with. The default is the configured
                 baseline, or else the first point.
             metrics: The metrics or expressions to compare, such as `"max(queue)"`. The default is
-                the configured metrics, or else the main metrics.
+                the configured metrics, or else the outcomes of the answer.
             alpha: The family-wise error rate. The default comes from the configuration.
             smallest_effect: The smallest difference that matters, as a fraction of the baseline's
                 mean.

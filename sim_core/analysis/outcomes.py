@@ -38,8 +38,7 @@ have been selected by the result.
    values and of early ends, and marks outcomes that repeat a setting or another outcome as minor.
 
 The result is a copy of the runs that only the answer uses, so that files such as runs.parquet keep
-their columns. Scripts that unpack the rows of a comparison get no new row either, except in
-`effects`, whose number of rows has always varied. Nothing is stored in the ledger.
+their columns. Nothing is stored in the ledger.
 
 Outcomes keep the model's order: the first outcome of each metric, then the additional ones.
 Outcomes that do not depend on the seed follow, because they are usually derived from settings. They

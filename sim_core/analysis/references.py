@@ -99,7 +99,7 @@ def undecided(found: Regression) -> list[Comparison]:
     """Return outcomes where a loss beyond the smallest effect is neither shown nor ruled out."""
     return [
         comparison
-        for comparison in found.of_outcomes.comparisons
+        for comparison in found.comparisons
         if comparison.meaning.better != Direction.NEITHER
         and not (
             is_worse(comparison) or _is_same(comparison, found) or _rules_out_a_loss(comparison)

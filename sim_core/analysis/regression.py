@@ -95,28 +95,10 @@ class Regression:
     """
     outcomes: tuple[Outcome, ...] = ()
     """The outcomes that were chosen for both experiments, if any."""
-    others: frozenset[str] = frozenset()
-    """Unused candidates, and metrics that outcomes replace, such as the last value of a cycle."""
     repeated: frozenset[tuple[str, str]] = frozenset()
     """The compared points and metrics whose runs repeat the earlier ones, in all metrics."""
     fewer: frozenset[tuple[str, str]] = frozenset()
     """The compared points and metrics that have fewer runs than before."""
-
-    @property
-    def of_outcomes(self) -> Regression:
-        """The changes that an answer reports. The `others` remain only in the data."""
-        return replace(
-            self,
-            comparisons=tuple(
-                comparison
-                for comparison in self.comparisons
-                if comparison.metric not in self.others
-            ),
-            overall=tuple(
-                comparison for comparison in self.overall if comparison.metric not in self.others
-            ),
-            moved=frozenset(result for result in self.moved if result[1] not in self.others),
-        )
 
     def place_of(self, metric: str) -> int:
         """Return the position of a metric in the model's order."""
@@ -128,15 +110,13 @@ class Regression:
     @property
     def worse(self) -> list[str]:
         """Sentences on lost metrics, and on significant losses beyond the smallest effect."""
-        reported = self.of_outcomes
-        losses = list(filter(is_worse, reported.comparisons)) or filter(is_worse, reported.overall)
+        losses = list(filter(is_worse, self.comparisons)) or filter(is_worse, self.overall)
         return [*(loss.sentence for loss in losses), *self.lost]
 
     @property
     def changed(self) -> list[Comparison]:
         """The outcomes with a relevant change in either direction, the losses first."""
-        reported = self.of_outcomes
-        found = [*filter(is_changed, (*reported.comparisons, *reported.overall))]
+        found = [*filter(is_changed, (*self.comparisons, *self.overall))]
         return sorted(found, key=lambda comparison: not is_worse(comparison))
 
 
@@ -222,6 +202,11 @@ def compare_versions(
         label: _Point(old[was], new[label], (older or {}).get(was, {}))
         for label, was in partners.items()
     }
+    candidates = [*meanings.main(known), *meanings.beyond_limit(known), *meanings.added]
+    # The outcomes stand for these: unused candidates, and metrics such as the last value of a cycle.
+    replaced = {name for name in candidates if meanings.outcomes and not meanings.outcome(name)}
+    metrics = [metric for metric in question.metrics if replaced.isdisjoint(directed([metric]))]
+    question = replace(question, metrics=tuple(metrics))
     comparisons = _compared(pairs, question)
     lost = [
         f"{label} has no finite value of {name} any more"
@@ -229,13 +214,10 @@ def compare_versions(
         for name in sorted(asked.keys() & (defined(was) - defined(now)) - {*meanings.added})
     ]
     moved = frozenset(
-        (label, name) for label, point in pairs.items() for name in _moved(point.was, point.now)
+        (label, name)
+        for label, point in pairs.items()
+        for name in _moved(point.was, point.now) - replaced
     )
-    candidates = [*meanings.main(known), *meanings.beyond_limit(known), *meanings.added]
-    others = frozenset(
-        name for name in candidates if meanings.outcomes and not meanings.outcome(name)
-    )
-    reported = [comparison for comparison in comparisons if comparison.metric not in others]
     gaps = {
         "Points that only one of the two has": sorted(
             (old.keys() - partners.values()) | (new.keys() - partners)
@@ -247,13 +229,13 @@ def compare_versions(
         NO_DIRECTION: sorted(
             {
                 comparison.metric
-                for comparison in reported
+                for comparison in comparisons
                 if _lacks_direction(comparison.metric, meanings, comparison.meaning)
             }
         ),
         NOT_RULED_OUT: [
             f"{comparison.metric} of {comparison.point}"
-            for comparison in reported
+            for comparison in comparisons
             if comparison.verdict == Verdict.TOO_FEW
         ],
     }
@@ -267,7 +249,6 @@ def compare_versions(
         moved=moved,
         other_units=other_units,
         outcomes=meanings.outcomes,
-        others=others,
         repeated=_repeated(pairs, comparisons),
         fewer=frozenset(
             (comparison.point, comparison.metric)

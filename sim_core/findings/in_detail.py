@@ -24,7 +24,7 @@ def in_detail(found: Findings) -> Findings:
     if report.is_sweep:
         notes = (*found.answer.notes, FOR_VERDICTS, *found.footnotes)
         return replace(found, answer=replace(found.answer, notes=notes))
-    tables, legend = _of_verdicts(report.of_outcomes)
+    tables, legend = _of_verdicts(report)
     gaps = [" ".join(str(gap).split()) for gap in report.left_out]
     if len(gaps) > MAX_GAPS:
         gaps[MAX_GAPS:] = [f"{len(gaps) - MAX_GAPS} more, see --json"]

@@ -66,7 +66,6 @@ def findings_of_changes(
         after: The runs after the edit.
         alpha: The significance level, for the legend.
     """
-    found = found.of_outcomes
     by_metric: dict[str, list[Comparison]] = {}
     for change in found.comparisons:
         if (change.point, change.metric) in found.moved and change.verdict != Verdict.EQUAL:

@@ -24,7 +24,7 @@ def findings_of_inputs(report: Report) -> Findings:
     texts = [claim.text for claim in on_inputs(report)] if tables else [nothing]
     answer = Answer("Which input matters?", tuple(map(Statement, texts)), ())
     if report.tornados:
-        swings = of_tornados(report.of_outcomes.tornados[:MAX_FINDINGS])
+        swings = of_tornados(report.tornados[:MAX_FINDINGS])
         answer = Answer("Which factor matters?", (*swings, *map(stated, on_inputs(report))), ())
     return Findings(
         answer,

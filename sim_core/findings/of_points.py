@@ -116,7 +116,7 @@ def compared(
     if question.with_bands:
         from quorumlab.sim_core.analysis.stored_bands import with_bands  # imports pandas
 
-        report = replace(report, bands=with_bands(report.of_outcomes, ledger, records, time).bands)
+        report = replace(report, bands=with_bands(report, ledger, records, time).bands)
     return of_slice(findings_of_points(labels, records, report, time, intervals), question.where)
 
 
@@ -157,16 +157,7 @@ def findings_of_points(
         tables += map(ranking_table, report.rankings)
         answer = replace(answer, notes=(*answer.notes, *meanings_of(records).notes))
         answer = PointWords(points).in_answer(answer)
-        outcome_report = (
-            report.of_outcomes
-        )  # the tables also keep the metrics that outcomes stand for
-        rest = [
-            comparison
-            for comparison in report.comparisons
-            if report.outcomes and comparison.metric not in report.outcomes
-        ]
-        full_report = replace(outcome_report, comparisons=(*outcome_report.comparisons, *rest))
-        tables += [*comparisons_of(full_report), *further_tables(report)]
+        tables += [*comparisons_of(report), *further_tables(report)]
         overview += percentile_tables(report)
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
         glance = glance_at(sweep, {point.label: point.intervals for point in points})

@@ -291,7 +291,7 @@ def effects_table(sweep: Sweep) -> ReportTable:
             ],
             "other" if effect.is_shown else "",
         )
-        for response in (*sweep.responses, *sweep.further)
+        for response in sweep.responses
         for effect in response.effects
         if response.constant is None and (effect.is_shown or len(effect.factors) == 1)
     ]

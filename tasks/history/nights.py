@@ -139,8 +139,8 @@ def _verdict_fields(
     question = Question.of(config)
     held, deletion_notes = _references(good)
     outcomes = last.outcomes if last.status != Status.ACCEPTED else ()
-    # The outcomes are chosen again for an accepted experiment, and for a verdict from an earlier
-    # release, which stored no outcomes.
+    # The outcomes are chosen again for an accepted experiment, and for a stored verdict that
+    # has none.
     if not outcomes:
         outcomes = _choose_outcomes(ledger, config, collect_results(ledger, last.name).records)
     changes = changes_since(ledger, last.name, name, after, question, held, outcomes)
@@ -162,7 +162,7 @@ def _verdict_fields(
         )
     regression = changes.regression
     worse = changes.regression.worse
-    comparisons = *regression.of_outcomes.overall, *regression.of_outcomes.comparisons
+    comparisons = *regression.overall, *regression.comparisons
     ranked = sorted(comparisons, key=lambda comparison: not comparison.is_finding)
     still_held = tuple(held_after(regression, last.name, held, question.alpha))
     open_results = undecided(regression)

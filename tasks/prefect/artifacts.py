@@ -141,7 +141,7 @@ def _tables(findings: Findings, records: Sequence[RunRecord]) -> Iterator[str]:
     tables = [with_factor_columns(table, words) for table in findings.overview]
     comparison = findings.comparison
     if comparison is not None and comparison.comparisons and not comparison.is_sweep:
-        rows = verdict_rows(comparison.of_outcomes)
+        rows = verdict_rows(comparison)
         heads = ["point", *(head for head in rows[0] if head not in ("point", *TOO_WIDE))]
         cells = [Row(row["point"], [row[head] for head in heads[1:]]) for row in rows]
         title = f"Points compared with {words.words(comparison.baseline)}"
@@ -197,7 +197,7 @@ def _for_programs(findings: Findings) -> Iterator[tuple[str, str, list[dict[str,
     comparison = findings.comparison
     if comparison is not None and comparison.comparisons:
         title = f"points compared with {for_markdown(comparison.baseline)}"
-        yield "verdicts", title, _as_markdown(verdict_rows(comparison.of_outcomes))
+        yield "verdicts", title, _as_markdown(verdict_rows(comparison))
 
 
 def _problems(records: Sequence[RunRecord]) -> list[str]:

@@ -127,9 +127,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     """
     findings = subject.findings
     report = (
-        findings.comparison.of_outcomes
-        if findings.comparison and findings.comparison.comparisons
-        else None
+        findings.comparison if findings.comparison and findings.comparison.comparisons else None
     )
     has_settings = report is not None or not are_numbered(subject.labels)
     first_runs = list({record.label: record for record in subject.records}.values())

@@ -13,7 +13,7 @@ from quorumlab.flows.cli.commands.compare import parse_smallest, with_tables
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.records import meanings_of, metric_names
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.regression import same_points
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.run_warnings import run_doubts
@@ -130,15 +130,13 @@ def compare_against(
         replace(c, point=f"{new}/{c.point}", baseline=f"{old}/{partners[c.point]}")
         for c in changes.regression.comparisons
     )
-    added = meanings_of(changes.before).added
     report = Report(
         old,
         question.alpha,
         question.smallest,
-        comparisons=tuple(row for row in rows if row.metric not in added),
+        comparisons=rows,
         left_out=(),
         warnings=tuple(map(str, warnings)),
-        of_expressions=tuple(row for row in rows if row.metric in added),
     )
     metadata = {"answer": [answer.heading, *answer.texts], "changes": changes.causes}
     return report, metadata | {"notes": [*changes.regression.notes, *changes.of_units, *notes]}

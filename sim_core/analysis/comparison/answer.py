@@ -70,7 +70,6 @@ COUNTED = {
 
 def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     """Return the answer, with at most `limit` differences from the baseline."""
-    report = report.of_outcomes
     step = " at the last step" if report.is_at_last_step else ""
     further = list(map(stated, [*on_curves(report), *on_inputs(report)]))
     if report.means:

@@ -57,6 +57,7 @@ class Column:
     meaning: Metric
     points: Mapping[str, RunValues]
     alpha: float
+    outcome: Outcome
     is_binary: bool = False
     has_chance: bool = False
     """Whether the replicates differ in anything, which shows that the seed has an effect."""
@@ -67,8 +68,6 @@ class Column:
     cautions: Cautions = ()
     """The cautions that apply to every verdict on this metric."""
     courses: Courses = field(default_factory=dict)
-    outcome: Outcome | None = None
-    """None if the metric is not part of the answer, and appears only in tables of data."""
     place: int | None = 0
     """The index among the main outcomes, or None for a minor one. See `holm_with_priority`."""
     n_folds: int | None = None
@@ -127,12 +126,12 @@ class Column:
     @property
     def words(self) -> str:
         """The name of the metric in a sentence."""
-        return self.outcome.words if self.outcome and self.outcome.words else self.metric
+        return self.outcome.words or self.metric
 
     @property
     def is_derived(self) -> bool:
         """Whether the column is an expression chosen as an outcome, and not a plain metric."""
-        return self.outcome is not None and self.outcome.name != self.outcome.metric
+        return self.outcome.name != self.outcome.metric
 
     @property
     def is_main(self) -> bool:

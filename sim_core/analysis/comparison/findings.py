@@ -2,17 +2,12 @@
 
 A report is data, and users get it as comparison.json. Outputs show the `Findings` of
 `sim_core/findings`, which are made from the report.
-
-Scripts rely on `Report.comparisons` having a row for each point and metric. So the comparisons in
-outcomes that quorumlab has chosen, such as `max(ill)`, are kept apart in `of_expressions`.
-`Report.of_outcomes` joins the two for an answer.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
-from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.bands import Bands
@@ -33,7 +28,6 @@ from quorumlab.sim_core.analysis.intervals import (
 )
 from quorumlab.sim_core.analysis.selection import Race, race_of
 from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, Spread
-from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import OneAtATimeDesign, SampledDesign, TradeOffConfig
 from quorumlab.sim_core.metrics.meanings import directed
@@ -136,7 +130,7 @@ class Report:
     alpha: float
     smallest: SmallestEffect
     comparisons: tuple[Comparison, ...]
-    """By point, then by metric."""
+    """By point, then by outcome."""
     left_out: tuple[LeftOut, ...]
     hint: str = ""
     """Advice on choosing another baseline, if several factors vary."""
@@ -154,9 +148,7 @@ class Report:
     is_last_step: bool = False
     """Whether any outcome is the last value of a series."""
     outcomes: Mapping[str, Column] = field(default_factory=dict, repr=False, compare=False)
-    """The outcomes of the answer, in the answer's order. See `of_outcomes`."""
-    of_expressions: tuple[Comparison, ...] = ()
-    """Comparisons in outcomes that are expressions. Scripts expect metrics in `comparisons`."""
+    """The outcomes of the answer, in the answer's order."""
     suggestions: tuple[Outcome, ...] = ()
     """Outcomes that would describe a named metric better than its last value does."""
     means: Mapping[str, Interval] = field(default_factory=dict)
@@ -193,33 +185,6 @@ class Report:
         """Whether the whole answer is "at the last step", since no outcome is an expression."""
         return self.is_last_step and not any(column.is_derived for column in self.outcomes.values())
 
-    @cached_property
-    def of_outcomes(self) -> Report:
-        """The report for an answer, whose `comparisons` are about the outcomes.
-
-        It omits the metrics that outcomes replace, such as the last value of a cycle.
-        """
-        if not self.outcomes:
-            return self
-        places = {name: place for place, name in enumerate(self.outcomes)}
-        all_comparisons = (*self.comparisons, *self.of_expressions)
-        points = {
-            comparison.point: place for place, comparison in reversed([*enumerate(all_comparisons)])
-        }
-        kept = (comparison for comparison in all_comparisons if comparison.metric in places)
-        return replace(
-            self,
-            comparisons=tuple(
-                sorted(
-                    kept,
-                    key=lambda comparison: (points[comparison.point], places[comparison.metric]),
-                )
-            ),
-            of_expressions=(),
-            means={name: self.means[name] for name in places if name in self.means},
-            tornados=tuple(tornado for tornado in self.tornados if tornado.metric in places),
-        )
-
     @property
     def beside_rankings(self) -> Report:
         """The report with only the comparisons that are worth showing after its rankings."""
@@ -248,12 +213,11 @@ class Report:
     def family_sizes(self) -> tuple[int, int]:
         """The numbers of tests that the main and the minor outcomes are adjusted for.
 
-        They can exceed `n_tests`, because a report for an answer leaves comparisons out.
+        They can exceed `n_tests` in a report that leaves comparisons out, such as `beside_rankings`.
         """
-        all_comparisons = (*self.comparisons, *self.of_expressions)
         sizes = [
             comparison.family_size
-            for comparison in all_comparisons
+            for comparison in self.comparisons
             if comparison.p_adjusted is not None
         ] or [0]
         return min(sizes), max(sizes)
@@ -294,7 +258,6 @@ class Report:
             "left_out": [asdict(gap) for gap in self.left_out],
             "comparisons": self.rows(),
             "outcomes": list(self.outcomes),
-            "comparisons_of_expressions": replace(self, comparisons=self.of_expressions).rows(),
             "effects": [effect.to_json() for effect in self.sweep.effects] if self.sweep else [],
             "best": self.best,
             "rankings": [
@@ -303,7 +266,6 @@ class Report:
                     "sentence": ranking.sentence,
                     "caution": ranking.caution or None,
                     "points": [standing._asdict() for standing in ranking.standings],
-                    "effects": [effect.to_json() for effect in ranking.effects],
                 }
                 for ranking in self.rankings
             ],
@@ -358,19 +320,6 @@ class Report:
                     if comparison.spread
                     else dict.fromkeys(Spread._fields)
                 ),
-                **resampled,
             }
-            for comparison, resampled in zip(self.comparisons, self._resampled, strict=True)
-        ]
-
-    @cached_property
-    def _resampled(self) -> list[Mapping[str, float | None]]:
-        is_small = len(self.comparisons) <= bootstrap.MAX_COMPARISONS
-        return [
-            bootstrap.bootstrap_fields(
-                sample.values, sample.baseline, self.alpha, is_paired=sample.is_paired
-            )
-            if is_small and sample is not None and self.uncertainty is None
-            else bootstrap.UNDEFINED
-            for sample in (comparison.sample for comparison in self.comparisons)
+            for comparison in self.comparisons
         ]

@@ -45,8 +45,8 @@ from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
 from quorumlab.sim_core.text.messages import expect_known
 
 
-def metrics_of(records: Sequence[RunRecord], question: Question) -> tuple[list[str], list[str]]:
-    """Return the requested metrics, by default the main ones, and the outcomes to add to them.
+def metrics_of(records: Sequence[RunRecord], question: Question) -> list[str]:
+    """Return the metrics to compare: the chosen outcomes and the requested metrics, or else the main ones.
 
     Raises:
         UserError: a metric is unknown.
@@ -58,9 +58,12 @@ def metrics_of(records: Sequence[RunRecord], question: Question) -> tuple[list[s
     expect_known("metric", [*asked, *question.smallest.absolute, *question.smallest.shares], known)
     priced = _priced(question.tradeoff, meanings)
     expect_known("metric", priced, known, "comparison.tradeoff")
-    metrics = list(dict.fromkeys([*(asked or raced or meanings.main(known)), *priced]))
-    outcomes = meanings.told(known) if meanings.outcomes else []
-    return metrics, [name for name in outcomes if name not in metrics]
+    requested = [*(asked or raced), *priced]
+    if not meanings.outcomes:
+        return list(dict.fromkeys([*(asked or raced or meanings.main(known)), *priced]))
+    wanted = {*meanings.told(known), *meanings.main(known), *requested}
+    outcomes = [outcome.name for outcome in meanings.outcomes if outcome.name in wanted]
+    return list(dict.fromkeys([*outcomes, *requested]))
 
 
 def columns_of(
@@ -125,7 +128,7 @@ def columns_of(
             are_copies=are_identical and not (is_exact or metric in RESOURCES or measured),
             cautions=tuple(resource_cautions(records, metric)),
             courses=courses,
-            outcome=meanings.outcome(metric) if meanings.outcomes else Outcome(metric, metric),
+            outcome=meanings.outcome(metric) or Outcome(metric, metric),
             place=places.get(metric) if meanings.outcomes else 0,
             n_folds=question.n_folds,
             expects_all_seeds=question.expects_all_seeds,

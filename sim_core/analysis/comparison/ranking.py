@@ -44,7 +44,6 @@ from quorumlab.sim_core.analysis.comparison.claims import (
 )
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import p_of_lead
-from quorumlab.sim_core.analysis.comparison.effects import Effect
 from quorumlab.sim_core.analysis.comparison.formatting import apart, first_few, percent, some
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of, sample
 from quorumlab.sim_core.analysis.events import is_constant
@@ -100,7 +99,6 @@ class Ranking:
     claim: Claim
     """The part of the sentence that follows the `lead`."""
     cautions: Cautions
-    effects: tuple[Effect, ...] = ()
     when: str = ""
     """The words that name the step of the values."""
     is_selection: bool = False

@@ -32,9 +32,7 @@ import numpy as np
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.comparison import Comparison
 from quorumlab.sim_core.analysis.comparison.differences import Family, holm_with_priority
-from quorumlab.sim_core.analysis.comparison.effects import factor_effects
 from quorumlab.sim_core.analysis.comparison.factors import (
-    Factor,
     PointResult,
     baseline_hint,
     factors_of,
@@ -66,7 +64,6 @@ from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.run_warnings import run_warnings
 from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, percentile_of
-from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.metrics.meanings import Direction, directed
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -81,7 +78,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     Raises:
         UserError: a point or a metric is unknown.
     """
-    baseline = current_label(question.baseline or labels[0], labels)
+    baseline = question.baseline or labels[0]
     expect_known("point", [baseline], labels)
     runs = records
     records = per_draw(records)
@@ -90,9 +87,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         from quorumlab.sim_core.analysis.comparison.over_draws import Draws
 
         draws = Draws(runs)
-    asked, added = metrics_of(records, question)
-    columns = list(columns_of(records, labels, question, [*asked, *added]))
-    outcome_columns = _in_order_of_outcomes(columns, records)
+    columns = list(columns_of(records, labels, question, metrics_of(records, question)))
     others = [label for label in labels if label != baseline and question.with_verdicts]
     tests = [(label, column) for label in others for column in columns]
     all_evidence = [column.evidence(label, baseline) for label, column in tests]
@@ -126,14 +121,10 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         for comparison in comparisons
         if comparison.found.is_paired and question.race is None
     }
-    ordered = [*outcome_columns, *(column for column in columns if not column.outcome)]
-    directions = [column for column in ordered if column.meaning.better != Direction.NEITHER]
+    directions = [column for column in columns if column.meaning.better != Direction.NEITHER]
     directions = directions if question.with_verdicts else directions[:1]
-    ranked_factors = factors if question.with_verdicts else []
     rankings = (
-        _ranking_over_draws(column)
-        if draws
-        else _ranking(column, comparisons, ranked_factors, question)
+        _ranking_over_draws(column) if draws else _ranking(column, comparisons, question)
         for column in ([] if question.one_at_a_time else directions)
     )
     single_point_means = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
@@ -145,19 +136,14 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
 
         swings = [
             tornado._replace(names=names)
-            for column in ordered
+            for column in columns
             for tornado in tornados(column, settings, keys)
         ]
     return Report(
         baseline=baseline,
         alpha=question.alpha,
         smallest=question.smallest,
-        comparisons=tuple(
-            comparison for comparison in comparisons if comparison.metric not in added
-        ),
-        of_expressions=tuple(
-            comparison for comparison in comparisons if comparison.metric in added
-        ),
+        comparisons=comparisons,
         left_out=tuple(left_out(records, baseline, paired)),
         hint=baseline_hint(labels, factors, baseline),
         rankings=tuple(filter(None, rankings)),
@@ -165,16 +151,16 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         is_baseline_chosen=question.baseline is not None,
         is_reproducible=all(record.details.get("reproducible") is not False for record in records),
         is_exact=any(column.is_exact for column in columns),
-        is_last_step=any(column.is_last_step for column in outcome_columns),
-        outcomes={column.metric: column for column in outcome_columns},
-        suggestions=tuple(suggestions(records, [column.metric for column in outcome_columns])),
+        is_last_step=any(column.is_last_step for column in columns),
+        outcomes={column.metric: column for column in columns},
+        suggestions=tuple(suggestions(records, [column.metric for column in columns])),
         means={
             column.metric: single_point_means[column.metric]
             for column in columns
             if column.metric in single_point_means
         },
         batched=tuple(column.metric for column in columns if column.batch_sizes),
-        uncertainty=_with_own_chance(draws.summary(ordered, baseline), question) if draws else None,
+        uncertainty=_with_own_chance(draws.summary(columns, baseline), question) if draws else None,
         tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
         percentiles=tuple(_percentiles(runs, columns, question)),
         tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
@@ -233,24 +219,18 @@ def _sweep(
     if layout is None:
         return None
     meanings = meanings_of(records)
-    (metrics, added) = metrics_of(records, question)
-    if question.leaves_outcomes_open:
-        metrics += [*meanings.beyond_limit(metric_names(records)), *added]
-        metrics += [outcome.name for outcome in meanings.outcomes]
+    metrics = metrics_of(records, question)
+    if meanings.outcomes:
+        metrics = [*(outcome.name for outcome in meanings.outcomes), *metrics]
+    elif question.leaves_outcomes_open:
+        metrics += meanings.beyond_limit(metric_names(records))
+    metrics = list(dict.fromkeys(metrics))
     known = {column.metric: column for column in columns}
-    more = [metric for metric in dict.fromkeys(metrics) if metric not in known]
-    columns = [*columns, *columns_of(records, [point.label for point in points], question, more)]
-    ordered = _in_order_of_outcomes(columns, records) + [
-        column for column in columns if not column.outcome
-    ]
+    more = [metric for metric in metrics if metric not in known]
+    labels = [point.label for point in points]
+    known |= {column.metric: column for column in columns_of(records, labels, question, more)}
+    ordered = [known[metric] for metric in metrics]
     return sweep_of(layout, ordered, question.smallest, max(record.horizon for record in records))
-
-
-def _in_order_of_outcomes(columns: Sequence[Column], records: Sequence[RunRecord]) -> list[Column]:
-    """Return the columns that an answer is about."""
-    places = {outcome.name: place for place, outcome in enumerate(meanings_of(records).outcomes)}
-    outcome_columns = (column for column in columns if column.outcome)
-    return sorted(outcome_columns, key=lambda column: places.get(column.metric, 0))
 
 
 def _is_sweep(layout: Layout, question: Question) -> bool:
@@ -284,7 +264,7 @@ def _tradeoff(
     # The peak and the last value of one metric are not two separate goals.
     goals: dict[str, Column] = {}
     for column in directions:
-        goals.setdefault(column.outcome.metric if column.outcome else column.metric, column)
+        goals.setdefault(column.outcome.metric, column)
     if len(goals) != 2 or question.one_at_a_time:
         return None
     from quorumlab.sim_core.analysis.comparison.tradeoffs import tradeoff_of
@@ -312,7 +292,7 @@ def _percentiles(
 
 
 def _ranking(
-    column: Column, comparisons: Sequence[Comparison], factors: Sequence[Factor], question: Question
+    column: Column, comparisons: Sequence[Comparison], question: Question
 ) -> Ranking | None:
     """Return the ranking in one metric. It reuses the verdicts, so that the two agree."""
     better = column.meaning.better
@@ -334,5 +314,4 @@ def _ranking(
         ):
             decided[comparison.point, comparison.baseline] = comparison.verdict == Verdict.BETTER
             decided[comparison.baseline, comparison.point] = comparison.verdict == Verdict.WORSE
-    ranking = rank_points(column, None if column.are_copies else race, decided)
-    return ranking and replace(ranking, effects=factor_effects(factors, column))
+    return rank_points(column, None if column.are_copies else race, decided)

@@ -24,10 +24,8 @@ def factor_charts(
     names = [f"{kind}_{metric}" for metric in varying for kind in kinds]
     charts = {}
     if sweep is not None:
-        # The report lets its reader draw any outcome alone. Files have metrics, as scripts expect.
-        shown = [response for response in (*sweep.responses, *sweep.further) if response.shown]
-        underived = [response for response in shown if not response.column.is_derived]
-        names[:0] = map(sweep.figure_of, underived[:2])
+        shown = [response for response in sweep.responses if response.shown]
+        names[:0] = map(sweep.figure_of, shown[:2])
         if sweep.figure == OUTCOMES:
             from quorumlab.sim_core.findings.charts.outcomes import outcomes_chart
 
@@ -38,7 +36,7 @@ def factor_charts(
 
 
 def _kinds(views: Views) -> Iterator[str]:
-    """Yield the released kinds of chart: curves and a heat map for small grids, or else a panel for each factor."""
+    """Yield the kinds of chart: curves and a heat map for small grids, or else a panel for each factor."""
     factors = sorted(
         views.layout.factors,
         key=lambda factor: (factor.is_number, len(factor.levels)),

@@ -97,7 +97,6 @@ def sections(
     colours = Colours((point.label for point in points), are_alike=sweep is not None)
     compared = _compared(report) if report else []
     ranked = [metric for metric in compared or shown if metric in drawn]
-    of_metrics = [metric for metric in ranked if metric not in meanings.added]
     headline_metrics = (
         [sweep.lead.metric, *(response.metric for response in sweep.shown if response.has_finding)][
             :3
@@ -112,7 +111,7 @@ def sections(
         lists = [metric for metric in main if metric not in drawn][
             :2
         ]  # series that have no final value
-        wanted = (*headline_metrics, shown[0], *counts, *of_metrics[:2], *lists)
+        wanted = (*headline_metrics, shown[0], *counts, *ranked[:2], *lists)
         series_names = (
             series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted
         )
@@ -122,7 +121,7 @@ def sections(
 
     def courses() -> Iterator[Section]:
         has_factors = not (report and report.uncertainty)
-        yield "Factors", factor_charts(views, of_metrics, sweep) if has_factors else {}
+        yield "Factors", factor_charts(views, ranked, sweep) if has_factors else {}
         yield (
             OVER_STEPS,
             over_time.with_bands() if report and report.bands else over_time.means(choose),
@@ -137,13 +136,8 @@ def sections(
 
 
 def _compared(report: Report) -> list[str]:
-    """Return the compared metrics, the clearest first.
-
-    If verdicts are the answer, the outcomes of that answer come before all other metrics.
-    """
+    """Return the compared metrics, the clearest first."""
     comparisons = [*report.findings, *report.comparisons]
-    if not report.is_sweep:
-        comparisons[:0] = report.of_outcomes.findings
     return list(dict.fromkeys(comparison.metric for comparison in comparisons))
 
 
@@ -173,10 +167,10 @@ def _of_points(
     yield from further
     if report:
         differences = {}
-        comparisons = (*report.comparisons, *report.of_expressions)
         for metric in compared:
             chart = effects(
-                [comparison for comparison in comparisons if comparison.metric == metric], colours
+                [comparison for comparison in report.comparisons if comparison.metric == metric],
+                colours,
             )
             if chart is not None:
                 differences[f"effects_{metric}"] = chart

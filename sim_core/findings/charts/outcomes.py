@@ -112,7 +112,6 @@ def _table(views: Views, view: View, responses: Sequence[Response]) -> FigureTab
                 response.metric, response.column.outcome.metric.removeprefix(f"{first.family[0]}.")
             )
             for response in responses
-            if response.column.outcome
         ]
     table = views.table(view._replace(metric=first.metric), entries)
     title = table.title
@@ -123,7 +122,7 @@ def _table(views: Views, view: View, responses: Sequence[Response]) -> FigureTab
         dictionary, detail, unit = first.family
         title = in_words(dictionary)
         axis = replace(axis, name=_with_unit(detail or title, unit))
-    if first.column.outcome and view.kind == "curves":
+    if view.kind == "curves":
         title += SECOND_TITLES.get(first.column.outcome.statistic, "")
     if first.column.is_last_step and not first.column.is_derived:
         axis = replace(axis, name=_with_unit("value at the last step", first.column.meaning.unit))

@@ -173,10 +173,7 @@ def _clearest_points(points: Sequence[PointResult], report: Report | None) -> li
         return labels[:MAX_POINTS]
     ranked = [
         report.baseline,
-        *(
-            comparison.point
-            for comparison in sorted(report.of_outcomes.comparisons, key=by_p_value)
-        ),
+        *(comparison.point for comparison in sorted(report.comparisons, key=by_p_value)),
     ]
     chosen = list(dict.fromkeys(ranked))[:MAX_POINTS]
     return [label for label in labels if label in chosen]

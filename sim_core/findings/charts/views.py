@@ -93,11 +93,7 @@ class Views:
         sweep = self.source.sweep
         if sweep is None:
             return self.source.meanings.told(metric_names(self.source.runs))
-        return list(
-            dict.fromkeys(
-                response.metric for response in (sweep.lead, *sweep.responses, *sweep.further)
-            )
-        )
+        return list(dict.fromkeys(response.metric for response in (sweep.lead, *sweep.responses)))
 
     def axes_of(self, metric: str) -> list[int]:
         """Return the factors, the strongest first."""

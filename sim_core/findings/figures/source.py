@@ -142,7 +142,7 @@ class Source:
             return None
         if (sweep.layout.labels, sweep.layout.factors) != (layout.labels, layout.factors):
             return None
-        responses = (*sweep.further, *sweep.responses, sweep.lead)
+        responses = (*sweep.responses, sweep.lead)
         return next((response for response in responses if response.metric == metric), None)
 
     def strongest_first(self, layout: Layout, metric: str) -> list[int]:

@@ -161,7 +161,11 @@ class SweepMethod(Method):
 
             return ranges_of(results, metrics)
         report = compare(results.records, results.labels, Question(metrics=tuple(metrics)))
-        report = replace(report, outcomes={name: report.outcomes[name] for name in metrics})
+        report = replace(
+            report,
+            outcomes={name: report.outcomes[name] for name in metrics},
+            means={name: report.means[name] for name in metrics if name in report.means},
+        )
         step = " at the last step" if report.is_at_last_step else ""
         heading = f"What does the model give{step}?"
         return replace(answer_of(report), heading=heading)

@@ -127,7 +127,6 @@ def _has_t_or_f_tests(report: Report) -> bool:
 
 def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]:
     """Say how the points were compared."""
-    report = report.of_outcomes
     level = percent(1 - report.alpha)
     metrics = joined(dict.fromkeys(c.metric for c in report.comparisons))
     if report.is_last_step:

@@ -14,7 +14,6 @@ from rich.console import Console
 from quorumlab.flows.cli.commands import inspect
 from quorumlab.sim_core import hashing, model_registry
 from quorumlab.sim_core.analysis import frames, series, stored_runs
-from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.ledger import engine, experiments, run_queries, selection, verify
 from quorumlab.sim_core.ledger import series as stored_series
 from quorumlab.sim_core.ledger.validation import finished_runs
@@ -108,7 +107,6 @@ def test_each_further_run_takes_little_memory_and_the_same_work(tmp_path, monkey
     monkeypatch.setattr(writing, "write_report", lambda *_: None)  # it has no part for each run
     # These take memory that grows with few runs, but is bounded: buffers, and SQLAlchemy's cache.
     monkeypatch.setattr(hashing, "CHUNK_BYTES", 1_000)
-    monkeypatch.setattr(bootstrap, "MAX_VALUES", 0)
     for module in (experiments, verify, stored_series):
         monkeypatch.setattr(module, "among", lambda column, runs: column.in_(runs))
     with simulated(tmp_path, 2) as session:

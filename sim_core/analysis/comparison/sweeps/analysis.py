@@ -53,7 +53,7 @@ def sweep_of(
         horizon: The limit on the number of steps of a run.
     """
     columns = [column for column in columns if column.finite]
-    if not any(column.outcome for column in columns):
+    if not columns:
         return None
     grid = Grid(layout)
     responses = list[Response]()
@@ -80,7 +80,7 @@ def sweep_of(
         elif sum(response.fit is not None for response in responses) < MAX_REGRESSIONS:
             effects, fit = scattered_effects(layout, tested)
         else:
-            skipped += [column.metric] if column.outcome else []
+            skipped.append(column.metric)
             continue
         groups = two_groups(layout, column) if _may_have_groups(column) else None
         limit = horizon if column.metric == LENGTH and runs.max() == horizon > 1 else None
@@ -90,8 +90,7 @@ def sweep_of(
     adjusted = (
         _with_companions(layout, effect) for effect in _adjusted(responses, columns[0].alpha)
     )
-    responses = [_with_next(layout, response, adjusted) for response in responses]
-    reported = [response for response in responses if response.column.outcome]
+    reported = [_with_next(layout, response, adjusted) for response in responses]
     reported.sort(key=lambda response: response.constant is not None and not response.has_finding)
     reported[1:] = map(_without_idle_groups, reported[1:])
     # If one outcome splits into two groups, the outcomes derived from it do too. Report this once.
@@ -102,8 +101,7 @@ def sweep_of(
         else response
         for response in reported
     ]
-    further = tuple(response for response in responses if not response.column.outcome)
-    return Sweep(layout, tuple(reported), tuple(skipped), further)
+    return Sweep(layout, tuple(reported), tuple(skipped))
 
 
 def _tests_of(response: Response) -> list[FactorEffect]:
@@ -127,7 +125,7 @@ def _may_have_groups(column: Column) -> bool:
 
     A spread or the time of a peak splits wherever its metric does, and one report is enough.
     """
-    if column.outcome is None or column.is_binary:
+    if column.is_binary:
         return False
     return column.outcome.statistic != Statistic.SPREAD and not column.outcome.is_time
 
@@ -163,7 +161,7 @@ def _absent(layout: Layout, column: Column) -> Iterator[FactorEffect]:
 
 
 def _smallest(column: Column, smallest: SmallestEffect) -> float | None:
-    if column.outcome and column.outcome.is_time:  # a percentage of the year 2030 is meaningless
+    if column.outcome.is_time:  # a percentage of the year 2030 is meaningless
         return None
     runs = np.concatenate([*column.finite.values()])
     return smallest.of(

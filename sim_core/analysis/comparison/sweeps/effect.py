@@ -152,13 +152,13 @@ class Response:
     @property
     def repeats(self) -> str:
         """The setting or outcome that the metric equals in every run, if any."""
-        return self.column.outcome.repeats if self.column.outcome else ""
+        return self.column.outcome.repeats
 
     @property
     def family(self) -> tuple[str, str, str] | None:
         """The name, kind of outcome and unit that all entries of the metric's dictionary share."""
         outcome = self.column.outcome
-        if outcome is None or not outcome.dictionary or outcome.metric.endswith(SUMMARIES):
+        if not outcome.dictionary or outcome.metric.endswith(SUMMARIES):
             return None
         return outcome.dictionary, outcome.detail, self.column.meaning.unit
 
@@ -232,18 +232,11 @@ class Sweep:
     """A response for each outcome, in the model's order. Minor outcomes and constants come last."""
     not_analysed: tuple[str, ...] = ()
     """Further metrics of scattered points, each of which would need its own regression."""
-    further: tuple[Response, ...] = ()
-    """Metrics that other outcomes represent, such as the last value of an oscillation.
-
-    They appear in tables and files, but not in the answer.
-    """
 
     @property
     def effects(self) -> list[FactorEffect]:
-        """The effects on all metrics."""
-        return [
-            effect for response in (*self.responses, *self.further) for effect in response.effects
-        ]
+        """The effects on all outcomes."""
+        return [effect for response in self.responses for effect in response.effects]
 
     @property
     def lead(self) -> Response:

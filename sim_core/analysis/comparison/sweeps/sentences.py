@@ -153,11 +153,7 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
         return f"{names} interact" if effect.is_shown else f"{names} have no clear interaction"
     if not effect.is_shown:
         return f"{names} has {absence_in_words([effect])} on average"
-    response = next(
-        candidate
-        for candidate in (*sweep.responses, *sweep.further)
-        if candidate.metric == effect.metric
-    )
+    response = next(candidate for candidate in sweep.responses if candidate.metric == effect.metric)
     if layout.is_grid:
         claims = claims_on(response, layout.axis(effect.factors[0]))
         clause = clause_of_claims(layout, claims, is_small=effect.is_small)

@@ -98,16 +98,16 @@ def test_fluctuating_series_is_judged_by_its_second_half(plant):
     assert f"rises with gain ({late.iloc[0]:.3g} to {late.iloc[-1]:.3g})" in pasted
 
 
-def test_released_tables_get_no_new_column_or_row(plant):
+def test_runs_have_the_metrics_and_comparisons_have_the_outcomes(plant):
     results = quorumlab.load("plant")
     names = [
         *results.runs,
         *results.points.metric,
-        *results.compare().metric,
         *plant.runs[0]["metrics"],
     ]
     assert not [name for name in names if "(" in name]
-    assert {"stock", "mean(stock[50:])"} <= {*results.effects.metric}
+    for table in (results.effects, results.compare()):
+        assert {"stock", "mean(stock[50:])"} & {*table.metric} == {"mean(stock[50:])"}
     for name, title in (("over_stock", "stock"), ("over_cpu_seconds", "cpu seconds")):
         assert results.plot(name).title["text"] == title
 
@@ -127,7 +127,7 @@ def test_two_experiments_get_one_choice_even_if_their_lengths_differ():
     ran(*PLANT[:-1], "simulation.steps=60", "experiment.replicates=5", name="short")
     call("compare", "short", "--against", "plant", "--json", "workspace/changes.json")
     written = json.loads(Path("workspace/changes.json").read_text())
-    rows = pd.DataFrame(written["comparisons_of_expressions"])
+    rows = pd.DataFrame(written["comparisons"])
     row = rows.query("metric == 'mean(stock[-30:])'").iloc[0]
     for name, start, mean in (("plant", 70, row.baseline_mean), ("short", 30, row["mean"])):
         steps = quorumlab.load(name).steps.query("label == 'gain-1'")

@@ -68,11 +68,8 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
     assert {run.info.user_id for run in (whole, *points)} == {getpass.getuser()}
     assert {point.data.params["parameters.limit"] for point in points} == {"null", "3"}
     for run in (whole, *points):
-        others = {key for key in run.data.params if not key.startswith("parameters.")}
-        assert others <= {"program", "seed", "simulation.steps", "started", "steps"}
-        assert not [
-            key for key in run.data.metrics if key.endswith("wait") and "Outcome" not in key
-        ]
+        assert not {"code", "model", "collect.file", "collect.names"} & run.data.params.keys()
+        assert [key for key in run.data.metrics if key.endswith("wait")] == ["Outcome/wait"]
         assert min(run.data.metrics) == next(iter(run.data.metrics)) == "Outcome/wait"
         assert len(run.data.tags["quorumlab.code"]) == 64
         assert run.info.run_id in whole.data.tags["mlflow.note.content"] or run is whole

@@ -101,7 +101,7 @@ def test_expressions_come_from_stored_series(tmp_path, monkeypatch):
     install(monkeypatch, wave)
     report = run_inline(tmp_path, *scripted(2, 4, steps=10, replicates=1)).comparison
     assert [each.metric for each in report.comparisons] == ["ill"]
-    peak = report.of_outcomes.comparisons[0]
+    peak = report.comparisons[0]
     assert (peak.metric, peak.found.mean, peak.found.baseline_mean) == ("max(ill)", 4, 2)
     expected = {
         "max(ill)": [2, 4],

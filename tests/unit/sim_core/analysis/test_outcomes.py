@@ -124,9 +124,10 @@ def test_verdicts_are_about_outcomes_and_rows_about_metrics():
         .texts[0]
         .startswith("x-2 is higher in y, averaged over the last 100 steps")
     )
-    (row,), written = report.rows(), report.to_json()
-    assert row["difference"] == pytest.approx(cycle(0, 2)["y"][-1] - cycle(0, 1)["y"][-1])
-    assert [each["metric"] for each in written["comparisons_of_expressions"]] == written["outcomes"]
+    rows = report.rows()
+    expected = np.mean(cycle(0, 2)["y"][-100:]) - np.mean(cycle(0, 1)["y"][-100:])
+    assert rows[0]["difference"] == pytest.approx(expected)
+    assert [row["metric"] for row in rows] == report.to_json()["outcomes"]
 
 
 def test_legend_and_methods_name_the_tests_that_a_p_value_is_adjusted_for():
