@@ -32,6 +32,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
 from importlib.metadata import Distribution, PackageNotFoundError, version
+from importlib.util import decode_source
 from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -131,7 +132,7 @@ def code_hash(package: Path) -> str:
         name = path.name if path == package else path.relative_to(package).as_posix()
         content = path.read_bytes()
         if path.suffix == ".py":
-            content = meaning(content.decode("utf-8")).encode()
+            content = meaning(decode_source(content)).encode()
         # With the name and the length, text that moves from one file to the next changes the hash.
         digest.update(f"{name}\0{len(content)}\0".encode() + content)
     return digest.hexdigest()

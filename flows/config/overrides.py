@@ -32,8 +32,8 @@ from quorumlab.sim_core.runs.formulas import (
     with_interpolations,
     with_quoted_formulas,
 )
+from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import shown
-from quorumlab.sim_core.text.yaml_limits import decoded
 from quorumlab.sim_core.user_models.model_process.programs import is_script, parts_of
 
 STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
@@ -381,9 +381,17 @@ def choices_of(group: str, below: str = "") -> list[str]:
     names = [
         prefix + name
         for name, file in files_of(f"{group}/{prefix}").items()
-        if group != "model" or IS_MODEL.search(decoded(file.read_bytes()))
+        if group != "model" or _may_be_model(file)
     ]
     installed = (
         model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()
     )
     return sorted({*names, *installed})
+
+
+def _may_be_model(file: Path) -> bool:
+    """Return False for a file of the user's own Hydra application."""
+    try:
+        return bool(IS_MODEL.search(decoded(file.read_bytes())))
+    except NotUtf8:  # it is refused when it is chosen
+        return True

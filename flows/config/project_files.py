@@ -19,7 +19,7 @@ from hydra.plugins.search_path_plugin import SearchPathPlugin
 from omegaconf import OmegaConf
 from omegaconf.errors import GrammarParseError, OmegaConfBaseException
 from pydantic import ValidationError
-from yaml import YAMLError, safe_load  # type: ignore[import-untyped]
+from yaml import MarkedYAMLError, YAMLError, safe_load  # type: ignore[import-untyped]
 
 from quorumlab.flows.config.search_path import (
     CONF,
@@ -39,10 +39,15 @@ from quorumlab.flows.config.study_model import (
 from quorumlab.flows.config.title_strings import with_literal_titles
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.formulas import NEEDS_QUOTES, START
+from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
-from quorumlab.sim_core.text.yaml_limits import decoded, open_yaml
+from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 BASE = "quorumlab"
+YAML_RULES = (
+    "In YAML, indent with plain spaces, and put one after each colon. "
+    'Inside {...} or [...], a `${...}` needs quotes, as in {back: "${parameters.out}"}'
+)
 """An alias of the package's `config.yaml`, so that a user's `config.yaml` can extend it."""
 IS_OURS = re.compile(rf"(?m)^(defaults:.*\b|\s*-\s*['\"]?/?){BASE}\b")
 HEADER = re.compile(r"(?m)^# *@package +(\S+)")
@@ -111,7 +116,10 @@ class ProjectSource(FileConfigSource):
             return name == BASE
         if name != "config" or is_config_path(folder):
             return True
-        return bool(IS_OURS.search(decoded((folder / "config.yaml").read_bytes())))
+        try:
+            return bool(IS_OURS.search(decoded((folder / "config.yaml").read_bytes())))
+        except NotUtf8:  # it may be ours, so `load_config` refuses it
+            return True
 
     def load_config(self, config_path: str) -> ConfigResult:
         """Read a file.
@@ -128,7 +136,7 @@ class ProjectSource(FileConfigSource):
             return FileConfigSource("main", str(CONF)).load_config("config")
         note_file(file)
         try:
-            stream = with_literal_titles(open_yaml(file))  # Hydra itself reads only UTF-8
+            stream = with_literal_titles(open_yaml(file))
             text = stream.getvalue()
             source = f"{self.scheme()}://{self.path}"
             result = ConfigResult(self.provider, source, OmegaConf.load(stream), {"package": None})
@@ -197,6 +205,8 @@ def unreadable(file: Path, error: Exception) -> ConfigurationError:
     reason = str(error).replace(f'in "{file}", ', "at ")
     is_formula = isinstance(error, GrammarParseError) and START.search(str(error.value))
     advice = f". {NEEDS_QUOTES}" if is_formula else ""
+    if isinstance(error, MarkedYAMLError):
+        advice = f". {YAML_RULES}"
     return ConfigurationError(f"{in_project(file)}: {shortened(reason, MAX_REASON)}{advice}")
 
 

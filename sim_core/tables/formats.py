@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import csv
 import gzip
 import io
@@ -35,7 +34,8 @@ from quorumlab.sim_core.tables.sizes import (
     check_workbook,
     rows_within,
 )
-from quorumlab.sim_core.text.delimited import FALLBACK_ENCODING, SEPARATORS
+from quorumlab.sim_core.text.decoding import decoded
+from quorumlab.sim_core.text.delimited import SEPARATORS
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", "|": "bars", " ": "spaces"}
@@ -58,7 +58,7 @@ def read_cells(
 
     Raises:
         UserError: it holds no table, or several, or more than `max_rows` rows.
-        ValueError: it is damaged.
+        ValueError: it is damaged, or is text in another encoding than UTF-8.
     """
     cells = _by_format(content, keys, sheet, max_rows)
     check_rows(len(cells.frame), max_rows)
@@ -78,24 +78,9 @@ def _by_format(
     if content.startswith(b"PAR1"):
         check_parquet(content, max_rows)
         return cells_of_frame(pd.read_parquet(io.BytesIO(content)))
-    text, notes = _decoded(content)
+    text = decoded(content.rstrip(b"\x1a\0"))
     is_json = re.match(r"\s*(\{|\[\s*[\[\]{])", text)
-    cells = _json(text, keys, max_rows) if is_json else _delimited(text, keys, max_rows)
-    return replace(cells, notes=(*notes, *cells.notes))
-
-
-def _decoded(content: bytes) -> tuple[str, list[str]]:
-    encoding = json.detect_encoding(content)  # by the byte order mark, or by the zero bytes
-    try:
-        text = content.decode(encoding)
-        notes = [] if "8" in encoding else [encoding.upper()]
-    except UnicodeDecodeError:
-        text = content.removeprefix(codecs.BOM_UTF8).decode(FALLBACK_ENCODING, "backslashreplace")
-        notes = ["not UTF-8, read as Windows-1252"]
-    text = text.rstrip("\x1a\0")
-    if "\0" in text:
-        raise UserError("it is not text, JSON, a workbook or Parquet. Save it as CSV")
-    return text, notes
+    return _json(text, keys, max_rows) if is_json else _delimited(text, keys, max_rows)
 
 
 def _delimited(text: str, keys: Sequence[str], max_rows: int | None) -> Cells:

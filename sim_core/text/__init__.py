@@ -4,7 +4,8 @@ Users may call a metric anything, and that name reaches terminals, files, report
 stored as it is, and made safe only at each destination. For example, `P(wait>5)` stays so in the
 ledger, and becomes `P_wait_5_` in MLflow, which allows fewer characters.
 
-- For reading: `yaml_limits` bounds users' YAML, and `delimited` has the rules of saved tables.
+- For reading: `decoding` turns a file into text, `yaml_limits` bounds users' YAML, and `delimited`
+  has the rules of saved tables.
 - For writing: `escaping` has a function for each destination. `latex` does the same for papers, and
   `infinity` for infinite settings in JSON.
 - For wording: `messages` has the parts of error messages, `doubts` has warnings as values, and

@@ -3,7 +3,7 @@
 This code decides how the built-in model reads traffic, so it is pinned like the network's engine
 (`built_in/adapter/pin.py`).
 
-The two readers share no parser. Traffic needs DuckDB for its size, and the small installation has none.
+The two readers share no parser. Traffic needs DuckDB for its size.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from collections.abc import Sequence
 
 SEPARATORS = "\t;|,"
 """The comma comes last, because it is also a decimal sign."""
-FALLBACK_ENCODING = "cp1252"
 SPACES = " \u00a0\u202f"
 """Space characters accepted as thousands separators."""
 

@@ -17,6 +17,10 @@ from quorumlab.sim_core.schema import Frozen
 MAX_SHOWN = 80
 SHOWN_END = 16
 """Characters kept from the end of a truncated string."""
+SAVE_AS_UTF_8 = (
+    "Save it as UTF-8 in an editor, or as CSV UTF-8 in a spreadsheet. "
+    "The > of Windows PowerShell writes UTF-16"
+)
 MAX_ERRORS = 10
 MAX_REASON = 400
 MAX_NAMED = 12

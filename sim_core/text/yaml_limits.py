@@ -6,36 +6,17 @@ A few hundred bytes of aliases can stand for billions of values, so aliases coun
 from __future__ import annotations
 
 import io
-import json
-import re
-from collections import deque
-from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import islice
 from pathlib import Path
 from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
+from quorumlab.sim_core.text.decoding import decoded
+
 MAX_BYTES = 10 * 2**20
 MAX_VALUES = 100_000
 MAX_DEPTH = 50
-UNKNOWN = "\ufffd"
-MISTAKES = (
-    (
-        "[\xa0\u2000-\u200b\u202f\u3000]",
-        " ",
-        "has a no-break or other special space, as in text from a web page. Type a plain one",
-    ),
-    (r"^( *)\t+", r"\1  ", "is indented with a tab. Use spaces"),
-    (r"^( *[\w.]+:)(?=[^\s:/])", r"\1 ", "lacks a space after its colon"),
-    (
-        r"\$\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\}",
-        "value",
-        'has a `${...}` that needs quotes, as in {back: "${parameters.out}"}',
-    ),
-)
-"""What makes the parser fail, often in a later line and in words of its own: pattern, repair, advice."""
 
 
 @dataclass
@@ -62,32 +43,12 @@ class Extent:
             )
 
 
-def decoded(content: bytes) -> str:
-    """Return the text of a file in UTF-8, UTF-16 or UTF-32. Other bytes become `UNKNOWN`.
-
-    One Windows code page cannot be told from another, and a wrong guess would silently change a value.
-    But such bytes do no harm in a comment, so `open_yaml` refuses them only elsewhere.
-    """
-    return content.decode(json.detect_encoding(content), errors="replace")
-
-
-def _expect_unicode(event: Any, content: bytes) -> None:
-    if not isinstance(event, yaml.ScalarEvent) or UNKNOWN not in event.value:
-        return
-    try:
-        content.decode(json.detect_encoding(content))
-    except UnicodeDecodeError:
-        raise ValueError(
-            "has a character that is not UTF-8, as from a Windows code page. Save the file as UTF-8"
-        ) from None
-
-
 def open_yaml(file: Path) -> io.StringIO:
     """Return the text of a YAML file that is within the limits, for a loader to read.
 
     Raises:
         OSError: it cannot be read.
-        ValueError: it is beyond a limit, or a key or a value is not Unicode.
+        ValueError: it is beyond a limit, or is not UTF-8.
         YAMLError: it is not YAML.
     """
     with file.open("rb") as opened:
@@ -97,39 +58,13 @@ def open_yaml(file: Path) -> io.StringIO:
     stream = io.StringIO(decoded(content), newline=None)
     stream.name = str(file)  # for the parser's messages
     tally = _Tally()
-    for event in _events(stream):
+    for event in yaml.parse(stream, yaml.SafeLoader):
         try:
-            _expect_unicode(event, content)
             tally.count(event)
         except ValueError as error:
             raise ValueError(f"line {event.start_mark.line + 1}: {error}") from None
     stream.seek(0)
     return stream
-
-
-def _events(stream: io.StringIO) -> Iterator[Any]:
-    """Yield what the parser finds. If repairing a usual mistake removes its error, name that instead."""
-    try:
-        yield from yaml.parse(stream, yaml.SafeLoader)
-    except yaml.MarkedYAMLError as error:
-        last = error.problem_mark.line
-        lines = stream.getvalue().splitlines(keepends=True)
-        for number in range(min(last, len(lines) - 1), max(-1, last - 3), -1):
-            for pattern, repair, advice in MISTAKES:
-                line = re.sub(pattern, repair, lines[number])
-                repaired = "".join([*lines[:number], line, *lines[number + 1 :]])
-                if line != lines[number] and _problem_of(repaired) != (last, error.problem):
-                    raise ValueError(f"line {number + 1} {advice}") from error
-        raise
-
-
-def _problem_of(text: str) -> tuple[int, str] | None:
-    """Return the line and the words of the parser's error, if it has one within the limit of values."""
-    try:
-        deque(islice(yaml.parse(text, yaml.SafeLoader), 2 * MAX_VALUES), maxlen=0)
-    except yaml.MarkedYAMLError as error:
-        return error.problem_mark.line, error.problem
-    return None
 
 
 class _Tally:

@@ -20,6 +20,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
+from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import listed, shown
 from quorumlab.sim_core.user_models.frozen import executable_of
 from quorumlab.sim_core.user_models.model_process.startup._quorumlab_beyond import ALL
@@ -85,15 +86,13 @@ def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:
     """Return the lines for pip. An entry that ends in `.txt` is a file of such lines.
 
     Raises:
-        ConfigurationError: a file is missing, or a line refers to another file of the project.
+        ConfigurationError: a file cannot be read, or a line refers to another file of the project.
     """
     lines = []
-    from quorumlab.sim_core.user_models.edits.text import decoded
-
     for entry in requirements:
         try:
-            text = decoded((project / entry).read_bytes()).body if entry.endswith(".txt") else entry
-        except OSError as error:
+            text = decoded((project / entry).read_bytes()) if entry.endswith(".txt") else entry
+        except (OSError, NotUtf8) as error:
             raise ConfigurationError(f"cannot read {entry}: {error}", key="requirements") from error
         lines += [
             re.sub(r"(^|\s)#.*", "", line).strip()

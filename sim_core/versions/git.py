@@ -56,7 +56,7 @@ def _ignored_by_files(folder: Path, names: Collection[str]) -> set[str]:
     for parent in {parent for name in names for parent in Path(name).parents}:
         rules = folder / parent / ".gitignore"
         if rules.is_file():
-            spec = GitIgnoreSpec.from_lines(rules.read_text("utf-8", "replace").splitlines())
+            spec = GitIgnoreSpec.from_lines(rules.read_text("utf-8-sig", "replace").splitlines())
             inside = (name for name in names if Path(name).is_relative_to(parent))
             ignored |= {name for name in inside if spec.match_file(Path(name).relative_to(parent))}
     return ignored

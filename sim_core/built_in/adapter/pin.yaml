@@ -80,7 +80,7 @@ files:
 
   state_layout.py: eabfcfc9476fc93eaefde2d83cb94a4d
 
-  topology.py: b0322287176f15c4d04258192ce44b39
+  topology.py: 19cdb2cfc71b2deb5f05c7721ab6392a
 
   traffic/__init__.py: 41aa501ec68c2fd0e04f2e559f1dc2d7
 
@@ -116,10 +116,10 @@ files:
 
   traffic/synthetic.py: aacf87a92f49ac068bc145e27f279f8b
 
-  traffic/tables.py: 6b1ff33e45106384f36b8adb6704bb20
+  traffic/tables.py: a70fe596aa45ea9d7968f5d2b4f86575
 
   traffic/user_table.py: dc8a318e08e868079f6d4500f49da6ab
 
   worms.py: 539da36e607d655157068086132ef90e
 
-  ../../text/delimited.py: 4e280372f69a52e3e179f3d9c79d4dc9
+  ../../text/delimited.py: da991e3fa316fbe36f239cfb22a42e01

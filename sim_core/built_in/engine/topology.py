@@ -17,6 +17,7 @@ from quorumlab.sim_core.built_in.engine.philox import UNIT
 from quorumlab.sim_core.built_in.engine.random_streams import Streams
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.text.messages import SAVE_AS_UTF_8
 
 Cells = NDArray[np.int32]
 """Row and column of each node on a torus `[n_nodes, 2]`. Empty if the topology is not spatial."""
@@ -129,8 +130,10 @@ def read_edges(path: str | None, n_nodes: int) -> Ints:
             "topology=edge_list needs topology.path=FILE, a text file with two node numbers per line"
         )
     try:
-        text = Path(path).read_text("utf-8")
-    except (OSError, UnicodeDecodeError) as error:
+        text = Path(path).read_text("utf-8-sig")
+    except UnicodeDecodeError:
+        raise DataError(f"topology.path={path} is not UTF-8 text. {SAVE_AS_UTF_8}") from None
+    except OSError as error:
         raise DataError(
             f"topology.path={path} cannot be read ({error}). Set it to a text file with two node "
             "numbers per line"

@@ -58,7 +58,7 @@ class Document(ABC):
         edits = dict(self._edits(changes, self._values, ()))
         body = self._written(edits) if edits else self._text.body
         try:
-            return (self._text.bom + body).encode(self._text.encoding)
+            return body.encode(self._text.encoding)
         except UnicodeEncodeError as error:
             raise ConfigurationError(
                 f"{self.name}: its encoding, {self._text.encoding}, cannot represent "

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from pathlib import PurePath
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.decoding import NotUtf8
 from quorumlab.sim_core.user_models.edits.document import Document, unreadable
 from quorumlab.sim_core.user_models.edits.ini_file import IniFile
 from quorumlab.sim_core.user_models.edits.json_file import JsonFile
@@ -56,5 +57,7 @@ def parameter_file(name: str, content: bytes) -> Document:
         )
     try:
         return read(name, content)
+    except NotUtf8 as error:
+        raise ConfigurationError(f"{name}: {error}") from None
     except RecursionError:
         raise unreadable(name, "its values are nested too deeply") from None

@@ -7,8 +7,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.decoding import NotUtf8
 from quorumlab.sim_core.text.messages import shown
-from quorumlab.sim_core.user_models.edits.text import WIDE_ENCODINGS, decoded
+from quorumlab.sim_core.user_models.edits.text import decoded
 
 FIELD = re.compile(
     r"\{\{[ \t]*(?P<name>[^\W\d]\w*(?:\.\w+)*)[ \t]*"
@@ -21,7 +22,10 @@ class Template:
 
     def __init__(self, name: str, content: bytes) -> None:
         self.name = name
-        self._text = decoded(content)
+        try:
+            self._text = decoded(content)
+        except NotUtf8 as error:
+            raise ConfigurationError(f"{name}: {error}") from None
         names = (field["name"] for field in FIELD.finditer(self._text.body))
         self.fields: tuple[str, ...] = tuple(dict.fromkeys(names))
         if not self.fields:
@@ -36,7 +40,7 @@ class Template:
             ConfigurationError: a field has no value, or one that cannot be written there.
         """
         body = FIELD.sub(lambda field: self._filling(field, values), self._text.body)
-        return (self._text.bom + body).encode(self._text.encoding)
+        return body.encode(self._text.encoding)
 
     def _filling(self, field: re.Match[str], values: Any) -> str:
         for key in field["name"].split("."):
@@ -45,11 +49,7 @@ class Template:
             raise self._refusal(field, f"has no value. Set parameters.{field['name']}")
         try:
             text = _spelled(values, field["format"] or "")
-            is_unicode = self._text.encoding in ("utf-8", *WIDE_ENCODINGS)
-            text.encode("utf-8" if is_unicode else "ascii")  # other encodings are only guessed
-        except UnicodeEncodeError:
-            reason = f"cannot take {shown(values)} in the file's encoding. Save the file as UTF-8"
-            raise self._refusal(field, reason) from None
+            text.encode()  # a command line can hold bytes that are no text
         except (ValueError, OverflowError) as error:
             reason = f"cannot take {shown(values)}: {error}. Change the value or the field"
             raise self._refusal(field, reason) from None

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import codecs
 from collections.abc import Iterable
 from typing import NamedTuple
 
-BOM = "\ufeff"
-WIDE_ENCODINGS = ("utf-32-le", "utf-32-be", "utf-16-le", "utf-16-be")
+from quorumlab.sim_core.text import decoding
 
 
 class Text(NamedTuple):
@@ -14,19 +14,16 @@ class Text(NamedTuple):
 
     body: str
     encoding: str
-    bom: str = ""
 
 
 def decoded(content: bytes) -> Text:
-    """Return a file's text. What is no Unicode is read as Western European, which loses no byte."""
-    wide = [each for each in WIDE_ENCODINGS if content.startswith(BOM.encode(each))]
-    for encoding in (*wide, "utf-8", "cp1252"):
-        try:
-            text = content.decode(encoding)
-        except UnicodeDecodeError:
-            continue
-        return Text(text.removeprefix(BOM), encoding, BOM if text.startswith(BOM) else "")
-    return Text(content.decode("latin-1"), "latin-1")
+    """Return a file's text. It keeps its byte order mark when it is written again.
+
+    Raises:
+        NotUtf8: it is not UTF-8 text.
+    """
+    has_mark = content.startswith(codecs.BOM_UTF8)
+    return Text(decoding.decoded(content), "utf-8-sig" if has_mark else "utf-8")
 
 
 def spliced(text: str, replacements: Iterable[tuple[int, int, str]]) -> str:

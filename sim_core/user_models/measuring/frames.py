@@ -6,6 +6,7 @@ import ast
 import re
 from collections.abc import Iterable, Mapping
 from functools import cache
+from importlib.util import decode_source
 from itertools import groupby
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -87,8 +88,8 @@ class Frames:
     def _read(self, file: str) -> Source:
         try:
             is_notebook = self._notebook and file.endswith(".ipynb")
-            text = self._notebook if is_notebook else Path(file).read_text("utf-8-sig", "replace")
-        except (OSError, ValueError):  # code without a file, such as `<frozen abc>`
+            text = self._notebook if is_notebook else decode_source(Path(file).read_bytes())
+        except (OSError, SyntaxError, ValueError):  # code without a file, such as `<frozen abc>`
             return Source([], [])
         try:
             scopes = list(_scopes(ast.parse(text), ""))

@@ -35,7 +35,7 @@ from .messages import Description, Request, Response
 from .program_lines import Line, read_line, request_line
 from .protocol import MAX_LINE_BYTES, MAX_TEXT_BYTES, Unusable, Values
 from .reading.report import OUTPUT_CUT, Report
-from .reading.text import ResultFile, parse_printed
+from .reading.text import ResultFile, parse_printed, program_text
 from .system.descriptors import filled_pipe, has_unread, is_readable, n_unread
 from .system.shell import as_argument, words_of
 
@@ -156,7 +156,7 @@ def _run(template: str, command: str, variables: dict[str, str], report: Report)
         # The first line is the same for all runs, so that their errors are shown once.
         filled = "" if command == template else f"\n  command: {command}"
         raise Unusable(f"exit code {process.returncode} from {template}{filled}")
-    text = b"".join(chunks).decode(errors="replace")
+    text = program_text(b"".join(chunks))
     if kept == size:
         return text
     report.warn(OUTPUT_CUT)
@@ -252,7 +252,7 @@ class Program:
 
 def _answer_in(line: bytes) -> Values | None:
     try:
-        found = json.loads(line)
+        found = json.loads(program_text(line))
     except ValueError:
         return None
     keys = found.keys() if isinstance(found, dict) else set()

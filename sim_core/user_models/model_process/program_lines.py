@@ -25,6 +25,7 @@ from .checkpoints.state_file import (
 )
 from .messages import Request
 from .protocol import MAX_LINE_BYTES, Unusable, valid_json
+from .reading.text import program_text
 
 REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
 CHECKPOINT = re.compile(rb'"checkpoint"\s*:\s*"')
@@ -90,7 +91,7 @@ def read_line(output: IO[bytes]) -> Line | None:
 def _begin_of_checkpoint(text: bytes) -> int | None:
     for match in CHECKPOINT.finditer(text):
         try:
-            json.loads(text[: match.end()] + b'"}')
+            json.loads(program_text(text[: match.end()]) + '"}')
         except ValueError:  # the key of an inner object
             continue
         return match.end()

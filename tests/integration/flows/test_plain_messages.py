@@ -1,6 +1,4 @@
-"""Each cause of failure is said once, advice fits its cause, and files may come from Windows."""
-
-from pathlib import Path
+"""Each cause of failure is said once, and advice fits its cause."""
 
 import pytest
 
@@ -43,23 +41,6 @@ def test_only_the_first_causes_are_shown():
     done = attempt("-m", "--model", "m.py:named", towns, "experiment.replicates=1")
     assert done.out.count("failed: ValueError: no town") == 5
     assert done.out.count("further runs have other errors") == 1
-
-
-@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-8-sig", "cp1252", "cp1251"])
-def test_study_is_read_or_its_encoding_is_named(encoding):
-    word = "жар" if encoding == "cp1251" else "süß"
-    file = Path("conf/study/words.yaml")
-    file.parent.mkdir(parents=True, exist_ok=True)
-    start = f"# @package _global_\r\n# {word}\r\nparameters:\r\n"
-    study = "--model", "m.py:length", "+study=words", "experiment.replicates=1"
-    file.write_bytes(f"{start}  word: four\r\n".encode(encoding))
-    assert ran(*study).values("length") == [4]
-    text = f"{start}  word: {word}\r\n"
-    file.write_bytes(text.encode(encoding))
-    if encoding.startswith("cp"):
-        assert "words.yaml: line 4: has a character that is not UTF-8" in attempt(*study).err
-        file.write_bytes(text.encode())
-    assert ran(*study).values("length") == [3]
 
 
 def test_backticks_work_inside_a_function():

@@ -6,7 +6,6 @@ DuckDB does the reading. It is restricted to these files and cannot load extensi
 
 from __future__ import annotations
 
-import codecs
 import glob
 import gzip
 import math
@@ -23,15 +22,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import DataError
-from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.delimited import (
-    FALLBACK_ENCODING,
     SEPARATORS,
     grouped_number,
     is_filled,
     thousands_separator,
 )
-from quorumlab.sim_core.text.messages import did_you_mean, similar_names
+from quorumlab.sim_core.text.messages import SAVE_AS_UTF_8, did_you_mean, similar_names
 
 NUMBERS = "TINYINT SMALLINT INTEGER BIGINT HUGEINT UTINYINT USMALLINT UINTEGER UBIGINT BIGNUM FLOAT DOUBLE BOOLEAN"
 TIMES = ("DATE", "TIME", "TIMESTAMP")
@@ -40,8 +37,6 @@ MAX_REJECTED = 0.01
 ALWAYS_TOLERATED_LINES = 3
 SHORT_DATE = r"^\s*(\d{1,2})[-/. \\](\d{1,2})[-/. \\](\d{1,4})"
 """Pattern of a date that does not start with a full year."""
-MAX_DECODED = 2**33
-"""Maximum size of a text file after conversion to UTF-8, in bytes."""
 HEAD_BYTES = 65_536
 NON_DATA_FILES = r"\.|readme|licen[cs]e|.*\.(md|pdf|html)$"
 """Pattern of file names to skip in a folder."""
@@ -220,33 +215,31 @@ def open_table(
     """
     import duckdb
 
-    with TemporaryFolder() as folder:
+    try:
+        paths = files_of(path)
+        found = {each: head for each in paths if (head := _head(each))}
+    except (OSError, EOFError) as error:
+        raise DataError(f"data file {path} cannot be read: {_reason(error)}") from error
+    if not found:
+        raise DataError(f"{path} is empty" if path.is_file() else f"{path} has no files")
+    connection = duckdb.connect(
+        config={"autoinstall_known_extensions": False, "autoload_known_extensions": False}
+    )
+    try:
+        connection.execute("SET temp_directory = ''")
+        allowed = [name for each in paths for name in (str(each), glob.escape(str(each)))]
+        connection.execute("SET allowed_paths = ?", [allowed])
+        connection.execute("SET TimeZone = 'UTC'")
+        connection.execute("SET enable_external_access = false")
+        connection.execute("SET lock_configuration = true")
         try:
-            paths = files_of(path)
-            found = {each: head for each in paths if (head := _head(each))}
-        except (OSError, EOFError) as error:
-            raise DataError(f"data file {path} cannot be read: {_reason(error)}") from error
-        if not found:
-            raise DataError(f"{path} is empty" if path.is_file() else f"{path} has no files")
-        connection = duckdb.connect(
-            config={"autoinstall_known_extensions": False, "autoload_known_extensions": False}
-        )
-        try:
-            connection.execute("SET temp_directory = ''")
-            connection.execute("SET allowed_directories = ?", [[str(folder)]])
-            allowed = [name for each in paths for name in (str(each), glob.escape(str(each)))]
-            connection.execute("SET allowed_paths = ?", [allowed])
-            connection.execute("SET TimeZone = 'UTC'")
-            connection.execute("SET enable_external_access = false")
-            connection.execute("SET lock_configuration = true")
-            try:
-                n_bytes = sum(_text_bytes(each, head) for each, head in found.items())
-                every = 1 if max_mb is None else max(1, math.ceil(n_bytes / max_mb / 1e6))
-                yield _read(connection, path, found, known, folder, every)
-            except duckdb.Error as error:
-                raise DataError(f"{path} cannot be read as a table: {_reason(error)}") from error
-        finally:
-            connection.close()
+            n_bytes = sum(_text_bytes(each, head) for each, head in found.items())
+            every = 1 if max_mb is None else max(1, math.ceil(n_bytes / max_mb / 1e6))
+            yield _read(connection, path, found, known, every)
+        except duckdb.Error as error:
+            raise DataError(f"{path} cannot be read as a table: {_reason(error)}") from error
+    finally:
+        connection.close()
 
 
 def files_of(path: Path) -> list[Path]:
@@ -263,7 +256,6 @@ def _read(
     path: Path,
     found: Mapping[Path, bytes],
     known: Mapping[int, Sequence[str]],
-    folder: Path,
     every: int,
 ) -> Table:
     """Read files of one format into the table `flows`. `found` maps each to its first bytes."""
@@ -271,8 +263,9 @@ def _read(
     kinds = set(map(_kind, heads))
     if len(kinds) > 1 or None in kinds:
         raise DataError(
-            f"{path}: expected text, JSON lines, Parquet or npz. Unpack any compression but gzip. "
-            "All files in a folder must have the same format"
+            f"{path}: expected UTF-8 text, JSON lines, Parquet or npz. Unpack any compression but "
+            "gzip. All files in a folder must have the same format. "
+            f"Is it text in another encoding? {SAVE_AS_UTF_8}"
         )
     (kind,) = kinds
     table = Table(path, connection, {}, every=every)
@@ -305,9 +298,7 @@ def _read(
                 head[: head.rfind(b"\n") + 1].decode("utf-8")  # whole lines: no split characters
                 _read_text(table, k, file, head, known)
             except UnicodeError:
-                copy = _decoded(file, folder / f"{k}.csv")
-                table.notes.append(f"{file.name} is not UTF-8: read as Windows-1252")
-                _read_text(table, k, copy, _head(copy), known)
+                raise DataError(f"{file} is not UTF-8 text. {SAVE_AS_UTF_8}") from None
         parts = [f"SELECT * FROM part{k}" for k in range(len(paths))]
         if len(parts) == 1:
             connection.execute("ALTER TABLE part0 RENAME TO flows")
@@ -536,20 +527,6 @@ def _zeek_names(head: bytes) -> list[str] | None:
     lines = head.decode(errors="replace").splitlines()
     fields = next((line for line in lines if line.startswith("#fields\t")), None)
     return None if fields is None else fields.split("\t")[1:]
-
-
-def _decoded(path: Path, copy: Path) -> Path:
-    """Convert a Windows-1252 file to a UTF-8 copy."""
-    with _opened(path) as source, copy.open("w", encoding="utf-8", newline="") as target:
-        for part in codecs.iterdecode(
-            iter(lambda: source.read(2**20), b""), FALLBACK_ENCODING, "replace"
-        ):
-            target.write(part)
-            if target.tell() > MAX_DECODED:
-                raise DataError(
-                    f"{path} is too large to convert from Windows-1252: save it as UTF-8"
-                )
-    return copy
 
 
 def _read_npz(path: Path) -> Any:

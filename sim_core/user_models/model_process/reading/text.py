@@ -69,13 +69,27 @@ R_TEXTS = re.compile(r'^\[1\]((?: +"[^"\n]*")+)[ \r]*$', re.MULTILINE)
 R_ELEMENT = re.compile(r"^((?:\$[\w.]+)+)\r?\n\[1\] +(?=\S+\r?$)", re.MULTILINE)
 """The name of a single value in a list that R prints."""
 R_VECTOR = re.compile(rf"(?:\[\d+\](?: +(?:{NUMBER}|NA))+\s*)+", re.IGNORECASE)
+STRAY_BYTE = re.compile("[\\udc80-\\udcff]")
+
+
+def program_text(content: bytes) -> str:
+    r"""Return what a program has printed or written in UTF-8. A stray byte stands for its own code.
+
+    The run is over by now, so it is too late to refuse. One sign for all stray bytes would merge
+    names that differ, and hide a unit.
+
+    >>> program_text(b"Z\xc3\xbcrich: 900 \xb5s")
+    'Zürich: 900 µs'
+    """
+    text = content.decode("utf-8-sig", "surrogateescape")
+    return text if text.isascii() else STRAY_BYTE.sub(lambda byte: chr(ord(byte[0]) & 0xFF), text)
 
 
 def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns = None) -> Values:
     """Return the values in an open file of printed text, from a position on."""
     size = os.fstat(descriptor).st_size
     first = max(start if start <= size else 0, size - MAX_TEXT_BYTES)
-    text = read_at(descriptor, size - first, first).decode(errors="replace")
+    text = program_text(read_at(descriptor, size - first, first))
     if first != start:
         report.warn(OUTPUT_CUT)
         text = text.partition("\n")[2]
@@ -320,7 +334,7 @@ class ResultFile:
         columns = found if type(found) is dict and not suffix.startswith(".json") else {}
         if suffix in (".csv", ".tsv") and not self.names:
             with suppress(ValueError):  # one without a header has been read as numbers
-                columns = csv_table(_decoded(content))
+                columns = csv_table(program_text(content))
         if suffix in PARQUET_SUFFIXES:
             columns = parquet_table(content)
         if lists := {key: values for key, values in columns.items() if type(values) is list}:
@@ -338,13 +352,6 @@ class ResultFile:
         return content.startswith(self.old_content) and content != self.old_content
 
 
-def _decoded(content: bytes) -> str:
-    try:
-        return content.decode(json.detect_encoding(content))
-    except UnicodeDecodeError:
-        return content.decode("cp1252")
-
-
 def parse_file(
     content: bytes,
     suffix: str,
@@ -355,7 +362,12 @@ def parse_file(
     """Return the values in a JSON, CSV, Parquet or text file. `names` are for a table without a header."""
     if suffix in PARQUET_SUFFIXES:
         return parquet_columns(content, report)
-    text = _decoded(content)
+    if 4 * content.count(0) > len(content):  # in UTF-16, every second byte of a number is zero
+        raise ValueError(
+            "it is not UTF-8 text. Let the model write UTF-8. In Windows PowerShell, use "
+            "Out-File -Encoding utf8 instead of >"
+        )
+    text = program_text(content)
     if patterns:
         return _matched(text, patterns, report)
     if suffix == ".json":

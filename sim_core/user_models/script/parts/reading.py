@@ -20,7 +20,11 @@ from enum import Enum
 from typing import Any
 
 from quorumlab.sim_core.user_models.model_process.reading.report import is_counter
-from quorumlab.sim_core.user_models.model_process.reading.text import parse_file, parse_printed
+from quorumlab.sim_core.user_models.model_process.reading.text import (
+    parse_file,
+    parse_printed,
+    program_text,
+)
 
 
 def report(names: list[str], *places: Any, length: int | None = None) -> None:
@@ -206,7 +210,7 @@ def capturing() -> Iterator[list[str]]:
             for stream, original in streams.items():
                 os.dup2(original, stream)
             file.seek(0)
-            printed.append(file.read().decode(errors="replace"))
+            printed.append(program_text(file.read()))
             print(printed[0], file=sys.stderr)
 
 

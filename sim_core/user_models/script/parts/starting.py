@@ -24,6 +24,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from quorumlab.sim_core.user_models.model_process.protocol import valid_json
+from quorumlab.sim_core.user_models.model_process.reading.text import program_text
 
 
 def expect_variables(*names: str) -> None:
@@ -129,7 +130,7 @@ def shell(command: str, **variables: str) -> str:
     done = subprocess.run(
         command, shell=True, check=True, stdout=subprocess.PIPE, env={**os.environ, **variables}
     )
-    text = done.stdout.decode(errors="replace")
+    text = program_text(done.stdout)
     print(text, file=sys.stderr)
     return text
 
@@ -143,7 +144,7 @@ def answers(command: str, request: dict[str, Any]) -> Iterator[dict[str, Any]]:
     atexit.register(process.kill)
     with contextlib.suppress(OSError):  # it answers without reading
         os.write(process.stdin.fileno(), valid_json(request).encode() + b"\n")
-    for answer in map(json.loads, process.stdout):
+    for answer in map(json.loads, map(program_text, process.stdout)):
         if "metrics" in answer:
             yield answer
         if answer.get("done") or "error" in answer:

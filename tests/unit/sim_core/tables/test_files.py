@@ -122,8 +122,7 @@ def exported(failed, **columns):
 
 
 FORMS = {
-    "utf-16": TEXT.replace(",", "\t").encode("utf-16"),
-    "windows": TEXT.replace("accuracy", "Güte").replace("\n", "\r\n").encode("cp1252"),
+    "windows": TEXT.replace("accuracy", "Güte").replace("\n", "\r\n").encode(),
     "bom": TEXT.encode("utf-8-sig"),
     "gzip": gzip.compress(TEXT.encode()),
     "titles and total": f"Results, May 2024\nBy,me\n\n{TEXT}\nTotal,,9.592\nSource: lab\n",

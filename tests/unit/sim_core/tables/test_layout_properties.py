@@ -55,7 +55,7 @@ def expect_table(content: bytes, frame: pd.DataFrame) -> None:
     DIALECTS,
     st.sampled_from(["", "Results\n\n", "# made on Monday\n"]),
     st.sampled_from(["\n", "\r\n", "\r"]),
-    st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "cp1252"]),
+    st.sampled_from(["utf-8", "utf-8-sig"]),
     st.booleans(),
 )
 def test_text_is_read_in_any_dialect(

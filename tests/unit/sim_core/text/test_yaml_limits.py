@@ -19,7 +19,7 @@ def loaded(folder: Path, text: str, encoding: str = "utf-8") -> Any:
     return yaml.safe_load(yaml_limits.open_yaml(folder / "a.yaml"))
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_anchors_and_merges_are_read(tmp_path: Path, encoding: str) -> None:
     found = loaded(tmp_path, "a: &a {β: 1}\nb: {<<: *a, c: 2}", encoding)
     assert found == {"a": {"β": 1}, "b": {"β": 1, "c": 2}}

@@ -104,7 +104,7 @@ def test_only_the_values_change(name, before, changes, after):
     assert file.edited({}).decode() == before
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize("name", ["a.json", "a.yaml", "a.toml"])
 def test_encodings_stay(name, encoding):
     text = SAMPLES[name][1].replace("a:  #", "a: 1 #")
@@ -167,10 +167,12 @@ def test_refusals(name, text, changes, message):
 
 
 def test_a_template_is_filled():
-    template = Template("m.c", b"\xe9{{1, 2}, {0}} {{0}} {{ w.a }} {{r:.2f}} {{{b}}}\r\n{{r}}")
+    template = Template(
+        "m.c", b"\xef\xbb\xbf{{1, 2}, {0}} {{0}} {{ w.a }} {{r:.2f}} {{{b}}}\r\n{{r}}"
+    )
     assert template.fields == ("w.a", "r", "b")
     filled = template.filled({"w": {"a": "{{r}}"}, "r": 1e4, "b": [True, 2]})
-    assert filled == b"\xe9{{1, 2}, {0}} {{0}} {{r}} 10000.00 {true, 2}\r\n10000.0"
+    assert filled == b"\xef\xbb\xbf{{1, 2}, {0}} {{0}} {{r}} 10000.00 {true, 2}\r\n10000.0"
 
 
 @pytest.mark.parametrize(
@@ -179,7 +181,8 @@ def test_a_template_is_filled():
         (b"{{0}}", {}, "no field"),
         (b"\n{{a.b}}", {"a": 1}, r"line 2: .* Set parameters\.a\.b"),
         (b"{{a:d}}", {"a": 0.5}, "cannot take 0.5"),
-        (b"\xe9{{a}}", {"a": "é"}, "UTF-8"),
+        (b"\xe9{{a}}", {"a": 1}, "m.c: line 1 is not UTF-8"),
+        (b"{{a}}", {"a": "\udce9"}, "cannot take"),
     ],
 )
 def test_refusals_of_templates(content, values, message):

@@ -30,7 +30,7 @@ def test_file_that_cannot_be_edited_is_refused(name):
         ("a.json", b'{"a": 1}', {"a": 2, **WHOLE}, "a.json cannot be replaced whole"),
         ("a.ini", b"a = 1\n", {"a": None}, "give a number, a boolean, a string or a list"),
         ("a.ini", b"a = 1\n", {"a": [[1], [2]]}, "give a number, a boolean, a string or a list"),
-        ("a.ini", b"a = Zo\xeb\n", {"a": "Łukasz"}, r"cannot represent '\u0141'. Use another"),
+        ("a.ini", b"a = Zoe\n", {"a": "Zo\udceb"}, r"cannot represent '\udceb'. Use another"),
         ("a.py", b"a = 1\n", {"a": float("nan")}, "Python has no literal for this value"),
         ("a.yaml", b"a: !Ward {b: 1}\n", {"a": {"c": 2, **WHOLE}}, "!Ward"),
     ],

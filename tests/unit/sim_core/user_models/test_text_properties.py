@@ -53,9 +53,7 @@ def test_json_lines_are_read(rows: Any) -> None:
     assert parse_file(text.encode(), ".jsonl", Report()) == rows
 
 
-@given(
-    METRICS, st.sampled_from(",;\t"), st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "cp1252"])
-)
+@given(METRICS, st.sampled_from(",;\t"), st.sampled_from(["utf-8", "utf-8-sig", "latin-1"]))
 def test_csv_file_is_read(metrics: Any, delimiter: str, encoding: str) -> None:
     text = io.StringIO()
     csv.writer(text, delimiter=delimiter).writerows([metrics, metrics.values(), metrics.values()])

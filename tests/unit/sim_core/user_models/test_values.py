@@ -97,7 +97,7 @@ def test_printed_number_is_read_whole_or_not_at_all(text, expected):
     [
         b"wait,busy\n9,NA\n2,0.5\n\n",
         b"\xef\xbb\xbfwait;busy\r\n2;0,5\r\n",
-        "wait\tbusy\n2\t0.5".encode("utf-16"),
+        b"wait\tbusy\n2\t0.5",
         b'"","wait","busy"\n"1",2,0.5',
         b"# by my model\nmetric,value\nwait,2\nbusy,0.5",
         b"# wait,busy\n2.0e+00,5.0e-01",

@@ -65,12 +65,12 @@ def test_ray_client_is_refused_with_the_alternative(monkeypatch):
         pass
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be", "utf-32-le"])
-def test_requirements_are_read_as_pip_would(tmp_path, encoding):
+def test_requirements_are_read_as_pip_would(tmp_path):
     text = "\ufeff# ours\r\nmesa>=3 # agents\r\n\r\nquorumlab[all]\r\nsimpy==4 \\\r\n--hash=sha256:0\r\n"
-    (tmp_path / "a.txt").write_text(text, encoding)
+    (tmp_path / "a.txt").write_text(text, "utf-8")
+    (tmp_path / "wide.txt").write_text("mesa", "utf-16")
     expected = ["mesa>=3", "simpy==4  --hash=sha256:0", "quorumlab-example"]
     assert requirement_lines(["a.txt", "quorumlab-example"], tmp_path) == expected
-    for wrong in ("b.txt", "-e ."):
+    for wrong in ("b.txt", "wide.txt", "-e ."):
         with pytest.raises(ConfigurationError, match="requirements: "):
             requirement_lines([wrong], tmp_path)

@@ -121,6 +121,11 @@ def test_mistakes_in_an_edge_list_name_file_and_line(tmp_path: Path, line: str, 
     assert names in str(error.value)
 
 
+def test_edge_list_may_have_a_byte_order_mark(tmp_path: Path):
+    (tmp_path / "edges.txt").write_text("0 1\n1 2\n", "utf-8-sig")
+    assert read_edges(str(tmp_path / "edges.txt"), 4).tolist() == [[0, 1], [1, 2]]
+
+
 @pytest.mark.parametrize("content", [None, b"\xff\xfe\x00"])
 def test_missing_or_binary_edge_list_is_named(tmp_path: Path, content: bytes | None):
     path = tmp_path / "edges.txt"

@@ -8,10 +8,8 @@ from types import SimpleNamespace
 
 import psutil
 import pytest
-import yaml
 
 from quorumlab.sim_core.system.machine.operating_system import memory_use, usable_processors
-from quorumlab.sim_core.text.yaml_limits import open_yaml
 from quorumlab.sim_core.user_models.model_process.forking import obstacle_to_fork, sockets
 from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.sampling import OTHERS, ResourceUsage
@@ -76,25 +74,3 @@ def test_torch_for_gpus_is_not_forked(monkeypatch):
     torch = SimpleNamespace(version=SimpleNamespace(cuda="12.4"))
     monkeypatch.setitem(sys.modules, "torch", torch)
     assert "GPUs" in obstacle_to_fork(sockets())
-
-
-@pytest.mark.parametrize(
-    ("text", "advice"),
-    [
-        ("a:\xa01\nb: 2\n", "line 1 has a no-break"),
-        ("a:\xa01\nb:\xa02\nc: 3\n", "line 2 has a no-break"),
-        ("a:\n\tb: 2\n", "line 2 is indented with a tab"),
-        ("a:\n  b:1\n  c: 2\n", "line 2 lacks a space"),
-    ],
-)
-def test_usual_mistakes_in_yaml_are_named(tmp_path, text, advice):
-    (tmp_path / "a.yaml").write_text(text)
-    with pytest.raises(ValueError, match=advice):
-        open_yaml(tmp_path / "a.yaml")
-
-
-@pytest.mark.parametrize("harmless", ["program:\n  a.py:f", "# 10\xa0km", "unit: '10\xa0km'"])
-def test_harmless_line_is_not_blamed_for_another_mistake(tmp_path, harmless):
-    (tmp_path / "a.yaml").write_text(harmless + "\nparameters: {a: [1}")
-    with pytest.raises(yaml.YAMLError, match="but got '}'"):
-        open_yaml(tmp_path / "a.yaml")

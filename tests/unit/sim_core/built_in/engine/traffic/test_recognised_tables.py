@@ -29,7 +29,6 @@ from tests.support.network.real_data import data_file
 MakeConfig = Callable[..., NetworkConfig]
 SAMPLES = {
     "cicids2017.csv": ("CIC-IDS2017", 250, {"Destination Port": "address or port"}),
-    "cicids2017_cp1252.csv": ("CIC-IDS2017", 250, {"Destination Port": "address or port"}),
     "unsw_nb15_raw.csv": ("UNSW-NB15", 290, {"sport": "address or port", "Label": "another label"}),
     "ctu13.binetflow": ("CTU-13", 21, {"StartTime": "not numeric"}),
     "kddcup99.gz": ("KDD Cup 1999", 75, {"service": "not numeric"}),
@@ -49,6 +48,15 @@ def test_samples_of_public_data_sets_are_recognised(make_config: MakeConfig, nam
     assert left_out.items() <= rows.left_out.items()
     traffic = make_traffic(make_config(traffic={"kind": "table", "path": str(path)}), Streams(1, 0))
     assert set(traffic.draw(0).y.ravel()) > {0}
+
+
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
+@pytest.mark.parametrize("n_before", [10, 20_000])
+def test_text_that_is_not_utf_8_is_refused(tmp_path: Path, encoding: str, n_before: int) -> None:
+    text = "a,b,label\n" + "1,2,benign\n" * n_before + "3,4,Web Attack \N{EN DASH} XSS\n"
+    (tmp_path / "t.csv").write_text(text, encoding)
+    with pytest.raises(DataError, match=r"t\.csv.*Save it as UTF-8"):
+        read_rows(tmp_path / "t.csv", TableColumns())
 
 
 def frame(n: int = 200) -> pd.DataFrame:
