@@ -23,8 +23,7 @@ from quorumlab.flows.deployed.experiment_steps import (
     run_composed,
 )
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.speed.benchmarks.cases import SCHEDULED_NAMES
-from quorumlab.sim_core.compat.commands import cases_of_suite
+from quorumlab.flows.speed.benchmarks.cases import SCHEDULED_NAMES, choose_cases
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -45,7 +44,6 @@ CANARY = (
 @flow(name="benchmark", persist_result=False)
 def benchmark(
     repeat: Annotated[int, Field(ge=1, le=100)] = 5,
-    suite: Annotated[str, Field(pattern=r"^[a-z]{0,20}$")] | None = None,
     threshold: Annotated[float, Field(ge=0, le=5)] = 0.2,
     baseline: Annotated[str, Field(pattern=r"^([A-Za-z0-9][\w+-]{0,99}(\.json)?)?$")] | None = None,
 ) -> None:
@@ -53,22 +51,20 @@ def benchmark(
 
     Args:
         repeat: Samples of each case, from 1 to 100.
-        suite: Measure only a part: step, run, ledger, orchestration or start.
         threshold: Smallest slowdown that counts, such as 0.2 for 20 %.
         baseline: Name of a report in WORKSPACE/benchmarks. By default the latest.
     """
-    from quorumlab.flows.cli.commands import benchmark as benchmarks
+    from quorumlab.flows.cli.commands import benchmark as command
+    from quorumlab.flows.speed.benchmarks.reports import FOLDER, newest_report
 
     folder = workspace_folder()
 
     def work(console: Console) -> bool:
-        cases = benchmarks.choose_cases(
-            cases_of_suite(suite) if suite else SCHEDULED_NAMES, None, None
-        )
-        baseline_file = benchmarks.newest_report(folder, cases)
+        cases = choose_cases(SCHEDULED_NAMES, None, None)
+        baseline_file = newest_report(folder, cases)
         if baseline:
-            baseline_file = (folder / benchmarks.FOLDER / baseline).with_suffix(".json")
-        return not benchmarks.benchmark(
+            baseline_file = (folder / FOLDER / baseline).with_suffix(".json")
+        return not command.benchmark(
             cases, folder, console, repeat=repeat, baseline=baseline_file, threshold=threshold
         )
 

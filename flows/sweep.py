@@ -78,7 +78,6 @@ def sweep(
     replicates: Replicates | None = None,
     seed: Seed | None = None,
     executor: Executor | None = None,
-    shares_of_liars: Annotated[list[AdversaryShare], MANY] = [],  # noqa: B006
     seeds: Seeds = [],  # noqa: B006
 ) -> None:
     """Run every combination of the values that you choose.
@@ -102,7 +101,6 @@ def sweep(
         replicates: Runs per point, from 1 to 1,000.
         seed: Random seed of the experiment, 0 or greater.
         executor: Backend that executes the runs.
-        shares_of_liars: Old name of adversary_shares, kept for programs that still use it.
         seeds: Seeds that are passed to a registered model unchanged, one per replicate.
     """
     lists: dict[str, Sequence[object]] = {
@@ -111,7 +109,7 @@ def sweep(
         "dissemination": disseminations,
         "consensus": consensus_rules,
         "adversary": adversaries,
-        "adversary.share": [*adversary_shares, *shares_of_liars],
+        "adversary.share": adversary_shares,
         "simulation.nodes": nodes,
     }
     single_values: dict[str, object] = {

@@ -15,7 +15,7 @@ package below explains itself in its `__init__.py`. In the order in which an exp
 - `tables` reads the results of other programs, so that `analysis` can compare those too.
 
 All of them use `errors.py`, `text` (limits, escaping and wording) and `system` (folders and the
-machine). `compat` has what exists only for earlier releases.
+machine).
 """
 
 import sys

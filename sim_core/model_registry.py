@@ -37,7 +37,6 @@ from quorumlab.sim_core.metrics.expressions import (
 )
 from quorumlab.sim_core.metrics.meanings import Metric, directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
-from quorumlab.sim_core.model_interface import wide_model
 from quorumlab.sim_core.model_interface.capabilities import (
     OwnEntries,
     PointNames,
@@ -106,8 +105,6 @@ def _checked(name: str, entry: EntryPoint) -> Model:
 
 
 def _problem_of(model: object, name: str) -> str | None:
-    if isinstance(model, wide_model.Model):  # released plug-ins never had to pass these checks
-        return None
     if not isinstance(model, Model):
         return "is not a Model. Point to an instance of a subclass of quorumlab.Model"
     if not hasattr(model, "name"):
@@ -148,7 +145,7 @@ def stored_model(name: str) -> Model:
         return ABSENT
 
 
-class Absent(wide_model.Model):
+class Absent(Model):
     """Stands in for a plug-in that is not installed. It has the defaults of all capabilities."""
 
     name = "absent"

@@ -9,7 +9,6 @@ import typer
 
 from quorumlab.flows.cli.application import app
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 
@@ -47,7 +46,7 @@ def job(context: typer.Context, what: str) -> None:
         token = FOR_THIS_JOB.set(jobs)
         arguments = ["run", "executor=slurm", f"experiment.name={what}", *context.args]
         with waiting_for_other_hosts(print):
-            exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
+            exit_code = app(args=arguments, standalone_mode=False)
         FOR_THIS_JOB.reset(token)
         if not jobs:  # no job was created, for example because of --dry-run
             raise typer.Exit(exit_code or 0)

@@ -26,7 +26,6 @@ from quorumlab.flows.cli import application, experiments
 from quorumlab.flows.cli.library_errors import describe
 from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.terminal.errors import show_error
-from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
 from quorumlab.sim_core.system.machine.operating_system import (
     STOP_SIGNALS,
@@ -48,13 +47,6 @@ def full_app() -> typer.Typer:
     return application.app
 
 
-def __getattr__(name: str) -> typer.Typer:
-    """Provide `app`, which programs may import from this module."""
-    if name == "app":
-        return full_app()
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-
-
 def main() -> None:
     """Run the command line, and turn every error into a message on stderr and an exit code."""
     for number in (signal.SIGINT, *STOP_SIGNALS):
@@ -68,7 +60,7 @@ def main() -> None:
     try:
         prepare_process()
         app = application.app if arguments[:1] == ["run"] else full_app()
-        exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
+        exit_code = app(args=arguments, standalone_mode=False)
         if exit_code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt
     except typer.TyperException as error:

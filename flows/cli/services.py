@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 from rich.console import Console
 from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
-from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.errors import UserError
 
 PANEL = "Services and workspace"
@@ -136,9 +135,3 @@ def doctor(
 
     if not diagnose(workspace, Console(), as_json=as_json):
         raise typer.Exit(1)
-
-
-if not TYPE_CHECKING:  # hidden from type checkers, so that new code cannot rely on it
-
-    def __getattr__(name: str) -> object:
-        return moved_member(__name__, name)

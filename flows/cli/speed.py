@@ -132,17 +132,19 @@ def benchmark(
     Exits with code 1 if the current code is slower than --against or --baseline.
     """
     from quorumlab.flows.cli.commands import benchmark as benchmarks
+    from quorumlab.flows.speed.benchmarks import reports
+    from quorumlab.flows.speed.benchmarks.cases import choose_cases
 
     if trend:
         benchmarks.show_trends(workspace, names or [], Console())
         return
-    threshold = benchmarks.REGRESSION if threshold is None else threshold
+    threshold = reports.REGRESSION if threshold is None else threshold
     overrides = [word for word in names or [] if "=" in word]
     case_names = [word for word in names or [] if "=" not in word]
     is_user_model = model or python or against is not None or (overrides and not case_names)
     if compare:
-        report = benchmarks.read_report(compare[1])
-        baseline_report = benchmarks.read_baseline(compare[0], benchmarks.cases_of(report))
+        report = reports.read_report(compare[1])
+        baseline_report = reports.read_baseline(compare[0], reports.cases_of(report))
         regressed = benchmarks.show_report(
             report, Console(), before=baseline_report, threshold=threshold
         )
@@ -174,9 +176,7 @@ def benchmark(
         cases = [
             case
             for n in sizes
-            for case in benchmarks.choose_cases(
-                case_names, n, steps, scale=scale, overrides=overrides
-            )
+            for case in choose_cases(case_names, n, steps, scale=scale, overrides=overrides)
         ]
         regressed = benchmarks.benchmark(
             cases,

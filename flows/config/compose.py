@@ -55,7 +55,6 @@ from quorumlab.flows.config.values import (
     read_values,
 )
 from quorumlab.flows.config.variables import check_variables
-from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
@@ -229,7 +228,7 @@ def _with_baseline(config: ExperimentConfig, study: StudyPoints) -> ExperimentCo
         return config
     baseline = study.aliases.get(baseline, baseline)
     labels = [point.label for point in study.points]
-    expect_known("point", [current_label(baseline, labels)], labels, "comparison.baseline")
+    expect_known("point", [baseline], labels, "comparison.baseline")
     comparison = config.comparison.model_copy(update={"baseline": baseline})
     return config.model_copy(update={"comparison": comparison})
 

@@ -37,21 +37,15 @@ from quorumlab.flows.config.own_models import how_to_choose
 from quorumlab.flows.config.project_files import BASE, files_read, unreadable
 from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
 from quorumlab.flows.config.sweeps import expand, key_of
-from quorumlab.sim_core.config.figures import SECTION as FIGURES
-from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
-from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
-from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_registry import BUILT_IN, MODELS, load_model, loaded, model_names
-from quorumlab.sim_core.runs.derived import INTERPOLATIONS, Values, is_within, part_at, sources_in
+from quorumlab.sim_core.runs.derived import INTERPOLATIONS, Values, part_at
 from quorumlab.sim_core.runs.formulas import is_arithmetic
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened, shown
 from quorumlab.sim_core.text.yaml_limits import open_yaml
-from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION, note_functions
-from quorumlab.sim_core.user_models.variables import ENV_SET
+from quorumlab.sim_core.user_models.intervention import APPLY_KEY, note_functions
 
 
 def load_values(
@@ -184,15 +178,6 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
         )
     known = [*load_model(values["model"]).experiment.model_fields, "choices", "points"]
     known.remove(INTERPOLATIONS)  # users cannot set it
-    if values["model"] == "external" and SECTION in values:
-        _drop_variable_named_intervention(values, config_name, overrides)
-    # In earlier releases, users could give these names to their variables. Such a key is still treated as a
-    # variable if an interpolation refers to it.
-    for key in (values.keys() & {OUTCOMES, FIGURES, TITLES}) - load_model(
-        values["model"]
-    ).settings.model_fields.keys():
-        if _is_referred_to(key, overrides, is_top=True):
-            del values[key]
     for key in [key for key in values if key not in known]:
         if key == "hydra" or _is_referred_to(key, overrides):
             # `check_variables` warns if `hydra` sets environment variables that this model will not
@@ -219,51 +204,10 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             expect_known("key", [key], known, key)
 
 
-def _is_referred_to(key: str, overrides: Sequence[str], *, is_top: bool = False) -> bool:
-    """Return whether an interpolation refers to a key.
-
-    With `is_top`, only references to the top-level key count, and `${parameters.KEY}` does not.
-    """
+def _is_referred_to(key: str, overrides: Sequence[str]) -> bool:
+    """Return whether an interpolation refers to a key."""
     texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
-    before = r"([^}]*[ :,]|\.+)?" if is_top else r"([^}]*[ .:,])?"
-    return re.search(rf"\$\{{{before}{re.escape(key)}\b", texts) is not None
-
-
-def _drop_variable_named_intervention(
-    values: dict[str, Any], config_name: str, overrides: Sequence[str]
-) -> None:
-    """Remove the key `intervention` if the user's files or overrides use it as a variable.
-
-    Up to release 0.5.0, users could give this name to a variable, and that still works. Such a
-    variable had to be added with `+` or in a file, and an interpolation had to refer to it. A
-    variable with the key `step` could equally well be an intervention, so it counts as a variable
-    only if its value is passed to the model.
-    """
-    texts = texts_in(unresolved(config_name, overrides).values)
-    referring_keys = [
-        key
-        for key, text in texts.items()
-        if not is_within(key, [SECTION])
-        and any(is_within(source, [SECTION]) for source in sources_in(key, text))
-    ]
-    section = values[SECTION]
-    if not (isinstance(section, dict) and "step" in section):
-        if referring_keys:
-            del values[SECTION]
-        return
-    is_added = any(word.startswith(f"+{SECTION}") for word in overrides) or any(
-        is_within(key, [SECTION]) for file in files_read() for key in file.values
-    )
-    referring_keys = [key for key in referring_keys if is_within(key, ["parameters", ENV_SET])]
-    if is_added and referring_keys:
-        del values[SECTION]
-        text = (
-            f"{referring_keys[0]} refers to `{SECTION}`, so that is taken as a variable of yours, and nothing "
-            "changes in mid-run. To end this warning, rename the variable. For an intervention, "
-            f"give {referring_keys[0]} its value directly"
-        )
-        warn = partial(warn_early, text)
-        current_planning_cache().once(text, warn)
+    return re.search(rf"\$\{{([^}}]*[ .:,])?{re.escape(key)}\b", texts) is not None
 
 
 def checked_points(study: Any) -> dict[str, list[str]]:

@@ -43,7 +43,6 @@ from quorumlab.flows.python.imported.sources import (
     is_own,
     sources_of,
 )
-from quorumlab.sim_core.compat.modules import name_before_moves
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.machine.paths import with_slashes
@@ -92,7 +91,7 @@ def model_text(model: object) -> str | None:
     _expect_guarded_call(sources, name)
     expect_unchanged(sources, name)
     if not is_own(module):
-        return f"{name_before_moves(module.__name__)}:{name}"
+        return f"{module.__name__}:{name}"
     _expect_same_imports(sources, name)
     return f"{sources[-1].path}:{name}"
 

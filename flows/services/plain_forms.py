@@ -8,8 +8,7 @@ when the form opens.
 
 The form `experiment` contains a whole configuration, and the defaults of that configuration would
 select the tab for None. Settings that would need this tab are therefore left out of the form. You
-can still set them in a configuration that you paste as JSON. Obsolete parameters are left out too.
-The flow still accepts them, because programs written for earlier releases may pass them.
+can still set them in a configuration that you paste as JSON.
 """
 
 from __future__ import annotations
@@ -22,8 +21,6 @@ from prefect.client.schemas.filters import WorkPoolFilter
 from prefect.client.schemas.responses import DeploymentResponse
 
 OURS = "quorumlab.flows."
-OLD_PARAMETERS = {"quorumlab.flows.sweep.sweep": ("shares_of_liars",)}
-"""The obsolete parameters that get no form field, by the flow's entry point."""
 NULL = {"type": "null"}
 BOXES = ("integer", "number", "string")
 PAGE = 200
@@ -50,24 +47,21 @@ def simplify_forms(pool: str) -> None:
             schema = deployment.parameter_openapi_schema
             if not (schema and entrypoint and entrypoint.startswith(OURS)):
                 continue
-            plain = plain_form(schema, entrypoint)
+            plain = plain_form(schema)
             if plain != schema:
                 update = DeploymentUpdate.model_validate({"parameter_openapi_schema": plain})
                 client.update_deployment(deployment.id, update)
 
 
-def plain_form(schema: Schema, entrypoint: str) -> Schema:
+def plain_form(schema: Schema) -> Schema:
     """Return the JSON schema of a flow's parameters with simplified fields.
 
     >>> steps = {"anyOf": [{"type": "integer"}, {"type": "null"}], "default": None}
-    >>> plain_form({"properties": {"steps": steps}}, "any")["properties"]
+    >>> plain_form({"properties": {"steps": steps}})["properties"]
     {'steps': {'type': 'integer'}}
     """
-    obsolete = OLD_PARAMETERS.get(entrypoint, ())
     fields = schema.get("properties", {})
-    plain = schema | {
-        "properties": {n: _simplify_field(f) for n, f in fields.items() if n not in obsolete}
-    }
+    plain = schema | {"properties": {name: _simplify_field(f) for name, f in fields.items()}}
     sections = schema.get("definitions")
     if sections:
         plain["definitions"] = {

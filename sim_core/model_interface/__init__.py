@@ -59,6 +59,5 @@ An example
 The other modules hold values that cross the interface: the rows of a step (`entries`), the rules
 for valid rows (`rules`), facts about a result (`details`), the files that a run has written
 (`outputs`), what a failed run has left (`evidence`), and what runs need from a machine (`needs`).
-`planning_cache` lets a model remember what it finds out during steps 1 to 4. `wide_model` is the
-interface of the first releases, which their plug-ins still use.
+`planning_cache` lets a model remember what it finds out during steps 1 to 4.
 """

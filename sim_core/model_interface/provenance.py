@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path, PureWindowsPath
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
-from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.model_interface.capabilities import Capability
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.system.machine.paths import is_from_the_top
@@ -101,9 +100,3 @@ class Provenance(Capability):
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt | str]:
         """Return warnings about a whole experiment, given the `Progress.details` of its runs."""
         return ()
-
-
-if not TYPE_CHECKING:  # today's code must not rely on this
-
-    def __getattr__(name: str) -> Any:
-        return moved_member(__name__, name)

@@ -36,7 +36,6 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, Field
 
-from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
@@ -174,8 +173,7 @@ def plan_runs(
         expect_metrics(config, "comparison.tradeoff", [tradeoff.cost, tradeoff.effect])
     labels = tuple(point.label for point in points)
     if config.comparison.baseline is not None:
-        baseline = current_label(config.comparison.baseline, labels)
-        expect_known("point", [baseline], labels, "comparison.baseline")
+        expect_known("point", [config.comparison.baseline], labels, "comparison.baseline")
     for point in points:  # a point from a form in Prefect must not choose where files go
         if str(point.settings.get("workspace", config.workspace)) != str(config.workspace):
             raise ConfigurationError(
@@ -232,7 +230,7 @@ def _check_slice(
     }
     labels = selected(settings, where, key)
     baseline = config.comparison.baseline
-    if baseline is not None and current_label(baseline, labels) not in labels:
+    if baseline is not None and baseline not in labels:
         raise ConfigurationError(
             f"the baseline {baseline} is not in this slice. Choose one of {listed(labels)}", key=key
         )

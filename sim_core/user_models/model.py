@@ -49,7 +49,6 @@ from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
-from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
@@ -136,7 +135,6 @@ class External(
     ExternalVersions,
     ExternalRecording,
     ExternalSeed,
-    ReleasedMembers,
 ):
     """A user's function, class, command or program."""
 

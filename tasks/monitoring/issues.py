@@ -9,10 +9,9 @@ import logging
 import os
 from collections import deque
 from collections.abc import Callable, Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal
 
-from quorumlab.sim_core.compat.alerts import OldReceivers
 from quorumlab.sim_core.config import AlertsConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.operations import OperationFigures
@@ -158,7 +157,6 @@ class Alerts:
         self._show = show
         self._reported: dict[str, float] = {}
         self._receivers: Apprise | None = None
-        self._old_receivers = OldReceivers(experiment)
         if urls := os.environ.get(RECEIVERS):
             from apprise import Apprise
 
@@ -180,7 +178,6 @@ class Alerts:
             self._reported[issue.kind] = now
             text = f"{issue.text} (severity: {issue.severity}); {issue.advice}"
             self._show(text)
-            self._old_receivers.send(asdict(issue))
             kind = "failure" if issue.severity in ("high", "critical") else "warning"
             if self._receivers and not self._receivers.notify(text, self._title, notify_type=kind):
                 LOG.warning("an alert could not be delivered to every receiver in %s", RECEIVERS)

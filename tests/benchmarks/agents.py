@@ -8,8 +8,10 @@ from functools import partial
 
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.benchmark import Case, benchmark, measure_here
+from quorumlab.flows.cli.commands.benchmark import benchmark
 from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.speed.benchmarks.measuring import Case
+from quorumlab.flows.speed.benchmarks.samples import measure_here
 from quorumlab.mesa import AnomalyModel
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from tests.support.anomaly.agreement import engine_config

@@ -23,15 +23,10 @@ This module also has the base classes for plug-in models. The other public modul
 
 from __future__ import annotations
 
-import sys
 from importlib import import_module
-from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from importlib.machinery import ModuleSpec
-
     from quorumlab.flows.python.api import Results, calibrate, experiments, load, optimise, run
     from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable, UserError
     from quorumlab.sim_core.metrics.meanings import Direction, Metric
@@ -116,26 +111,3 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return sorted({*globals(), *__all__, "__version__"})
-
-
-class _MovedModuleFinder:
-    """Resolves a module name from an earlier release, if no current module has that name.
-
-    This finder runs before Python's default finders. If `git pull` moves a package, the old folder
-    remains because it contains `__pycache__`. Python would import that folder as an empty package.
-    """
-
-    def find_spec(
-        self, name: str, path: Sequence[str] | None = None, *_: object
-    ) -> ModuleSpec | None:
-        if not name.startswith("quorumlab."):
-            return None
-        spec = PathFinder.find_spec(name, path)
-        if spec is not None and spec.origin is not None:
-            return None
-        from quorumlab.sim_core.compat.modules import spec_of
-
-        return spec_of(name)
-
-
-sys.meta_path.insert(0, _MovedModuleFinder())

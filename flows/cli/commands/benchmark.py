@@ -15,63 +15,19 @@ from rich.table import Column, Table
 from rich.text import Text
 
 from quorumlab.flows.environment import prepare_environment
-from quorumlab.flows.speed.benchmarks.cases import ALONE, CASES, DEFAULT_CASES, choose_cases
 from quorumlab.flows.speed.benchmarks.measuring import Case, measure
-from quorumlab.flows.speed.benchmarks.parts import (
-    draw,
-    draw_on_all_processors,
-    simulate_replicates,
-    use_ledger,
-)
 from quorumlab.flows.speed.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.speed.benchmarks.reports import (
     FOLDER,
     REGRESSION,
-    cases_of,
-    changes,
     compare_reports,
     expect_writable,
     history,
-    newest_report,
     read_baseline,
-    read_report,
     trend,
-    write_report,
 )
-from quorumlab.flows.speed.benchmarks.samples import Reading as Sample  # its name until 0.5.0
-from quorumlab.flows.speed.benchmarks.samples import measure_here, run_program, seconds_of
 from quorumlab.sim_core.analysis.speed_change import Verdict
 from quorumlab.sim_core.config import TrackingConfig
-
-__all__ = [
-    "ALONE",
-    "CASES",
-    "DEFAULT_CASES",
-    "FOLDER",
-    "REGRESSION",
-    "Case",
-    "Sample",
-    "benchmark",
-    "cases_of",
-    "changes",
-    "choose_cases",
-    "draw",
-    "draw_on_all_processors",
-    "history",
-    "measure",
-    "measure_here",
-    "newest_report",
-    "read_baseline",
-    "read_report",
-    "run_program",
-    "seconds_of",
-    "show_report",
-    "show_trends",
-    "simulate_replicates",
-    "trend",
-    "use_ledger",
-    "write_report",
-]
 
 
 def benchmark(

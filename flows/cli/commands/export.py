@@ -16,7 +16,6 @@ from rich.progress import track
 
 from quorumlab.sim_core.analysis.frames import runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.compat.files import with_digest_columns
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
@@ -114,13 +113,10 @@ def _write_files(
     tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
     for kind in track(tables, "ledger", console=console, transient=True):
         path = target / "ledger" / f"{kind}.parquet"
-        has_parts = kind == "block" and len(kinds) > 1
-        _write_table(ledger, runs, tables[kind], path, split_digests=has_parts)
+        _write_table(ledger, runs, tables[kind], path)
 
 
-def _write_table(
-    ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path, *, split_digests: bool
-) -> None:
+def _write_table(ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path) -> None:
     """Write the rows of all runs, up to the experiment's horizon.
 
     Each run is identified by its run key instead of its numeric ID.
@@ -135,10 +131,9 @@ def _write_table(
     def batch_of(rows: Sequence[tuple[object, ...]]) -> pa.RecordBatch:
         values = zip(*rows, strict=True) if rows else [()] * len(schema)
         arrays = [pa.array(v, f.type) for v, f in zip(values, schema, strict=True)]
-        batch = pa.RecordBatch.from_arrays(arrays, schema=schema)
-        return with_digest_columns(batch) if split_digests else batch
+        return pa.RecordBatch.from_arrays(arrays, schema=schema)
 
-    with pq.ParquetWriter(path, batch_of([]).schema, compression="zstd") as writer:
+    with pq.ParquetWriter(path, schema, compression="zstd") as writer:
         for run in runs:
             is_one_call = run.steps == run.steps_done == 1  # a single call may record long series
             end = math.inf if is_one_call else run.steps_done

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rich.console import Console
 
@@ -31,7 +31,6 @@ from quorumlab.flows.failed_extension import SIZES, take_back
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
@@ -257,9 +256,3 @@ def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> N
     values = settings.model_dump(mode="json")
     if "frozen" in values and (version := version_of(Path(values["workspace"]), values)):
         console.print(shared_in_words(version, who), style="dim", markup=False, soft_wrap=True)
-
-
-if not TYPE_CHECKING:  # hidden from type checkers, so that new code cannot rely on it
-
-    def __getattr__(name: str) -> object:
-        return moved_member(__name__, name)

@@ -42,7 +42,6 @@ from quorumlab.sim_core.model_interface.simulation import (
     Progress,
     Replicate,
 )
-from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -78,7 +77,6 @@ class Network(
     Hashing,
     OwnEntries,
     Provenance,
-    ReleasedMembers,
 ):
     """Nodes monitor traffic, propose attack signatures, vote on them and block confirmed attacks."""
 

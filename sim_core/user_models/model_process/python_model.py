@@ -41,6 +41,7 @@ from typing import Any, NoReturn
 from . import forking
 from .calling.adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .calling.arguments import describe, docstrings_of, parameters_of
+from .calling.earlier_modules import todays_module
 from .calling.facts import facts_of
 from .calling.intervention import Intervention
 from .calling.loading import (
@@ -102,7 +103,8 @@ class PythonModel:
     def __init__(self, target: str) -> None:
         self.target = target
         self.folder = Path.cwd()
-        self.location, self.name = parts_of(target) or ("", "")
+        location, self.name = parts_of(target) or ("", "")
+        self.location = todays_module(location)
         self.module_name = ""
         self.import_root = ""
         self.module: Any = None
@@ -451,7 +453,7 @@ class PythonModel:
         own_file = self.module_name.rpartition(".")[2]  # without its package, if it has one
         if module in ("", own_file):
             module = self.module_name
-        return find(importlib.import_module(module), name)
+        return find(importlib.import_module(todays_module(module)), name)
 
     def _show_wrapper(self, error: Exception) -> NoReturn:
         """Raise an error, with a wrapper if it comes from how the model is called."""

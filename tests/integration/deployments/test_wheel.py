@@ -70,9 +70,8 @@ def test_clone_without_links_builds_the_same_wheel(wheel: Path, without_links: P
     )
     built = contents_of(next(without_links.glob("dist/*.whl")))
     assert built == contents_of(wheel)
+    assert not [name for name in built if name.endswith(".pth")]
     for name, source in {
-        "_quorumlab_old_imports.py": "sim_core/compat/finder.py",
-        "quorumlab/sim_core/compat/finder.py": "sim_core/compat/finder.py",
         "quorumlab/prefect.yaml": "prefect.yaml",
         "quorumlab/work_pool.json": "deployments/work_pool.json",
     }.items():

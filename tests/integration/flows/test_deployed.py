@@ -24,7 +24,6 @@ from quorumlab.flows.maintenance import benchmark, canary, reconcile
 from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.services.plain_forms import plain_form
 from quorumlab.flows.sweep import compare, quickstart, sweep
-from quorumlab.sim_core.compat.modules import name_before_moves
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
 from tests.support.docs.pages import ROOT
@@ -150,7 +149,7 @@ def test_run_name_names_a_new_experiment_and_a_retry_continues_it(workspace, mon
     monkeypatch.setenv("QUORUMLAB_OVERRIDES", "tracking=off output.plots=false validation=off")
     named = sweep.with_options(flow_run_name="Größe: 8/9")
     named(**TINY)
-    named(**TINY | {"nodes": [9]}, shares_of_liars=[0.25], adversaries=["poisoner"])
+    named(**TINY | {"nodes": [9]}, adversary_shares=[0.25], adversaries=["poisoner"])
     first, second = flow_runs_of(workspace)
     assert [run.labels["quorumlab.experiment"] for run in (first, second)] == [
         "Gro-e-8-9",
@@ -176,8 +175,7 @@ def test_flow_run_without_an_experiment_has_the_label_of_its_workspace(workspace
 @pytest.mark.parametrize("flow", [sweep, quickstart, compare, benchmark], ids=lambda f: f.name)
 def test_plain_form_starts_empty_and_takes_what_the_signature_takes(flow):
     released = flow.parameters.model_dump_for_openapi()
-    plain = plain_form(released, f"{name_before_moves(flow.fn.__module__)}.{flow.fn.__name__}")
-    assert "shares_of_liars" not in plain["properties"]
+    plain = plain_form(released)
     for field in plain["properties"].values():
         assert field["description"]
         assert field.get("default", "") is not None
@@ -186,7 +184,7 @@ def test_plain_form_starts_empty_and_takes_what_the_signature_takes(flow):
 
 
 def test_plain_form_of_a_whole_configuration_still_takes_and_checks_it():
-    plain = plain_form(experiment.parameters.model_dump_for_openapi(), "any")
+    plain = plain_form(experiment.parameters.model_dump_for_openapi())
     config = compose_experiment([])[0].model_dump(mode="json")
     assert validate({"config": config, "points": []}, plain) == []
     config["experiment"]["until"] = "never"

@@ -289,9 +289,10 @@ def test_answer_and_first_figure_are_about_the_steps_after_the_change():
     assert "the intervention begins at step 70" in report.split("<svg", 2)[1]
 
 
-def test_variable_that_is_called_intervention_stays_a_variable():
-    done = ran(*MODEL, "+intervention.size=2.0", "parameters.noise=${intervention.size}")
-    assert done.keys == ran(*MODEL, "parameters.noise=2.0").keys
+def test_variable_that_is_called_intervention_is_refused():
+    done = attempt(*MODEL, "+intervention.size=2.0", "parameters.noise=${intervention.size}")
+    assert done.code == 2
+    assert "intervention.step" in done.err
 
 
 def test_other_keys_can_refer_to_an_intervention():

@@ -126,8 +126,7 @@ def test_without_a_project_the_form_of_sweeps_is_linked_and_checks_its_values(
         assert done.returncode == 0, done.stdout + done.stderr
         assert lost_in_deployments(post, "no project") == []
         form = client.read_deployment_by_name("sweep/sweep")
-        assert "shares_of_liars" not in form.parameter_openapi_schema["properties"]
-        released = {"shares_of_liars": [0.2], "name": None, "steps": None, "study": None}
+        released = {"adversary_shares": [0.2], "name": None, "steps": None, "study": None}
         url = f"deployments/{form.id}/create_flow_run"
         assert post(url, {"parameters": released}).status_code == 201
         assert form.global_concurrency_limit.limit == 4

@@ -85,7 +85,7 @@ def files_with(text: str, *folders: Path) -> list[Path]:
 
 def install_plugin(site: Path, code: int) -> None:
     """Install the model `probe`, which runs in the worker itself and measures its surroundings."""
-    walk = (Path(__file__).parents[1] / "wide_random_walk.py").read_text()
+    walk = (Path(__file__).parent / "random_walk.py").read_text()
     found = "len(os.getenv('OF_COMMAND', '')) + 100 * len(os.getenv('OF_SERVICE', ''))"
     at_import = f"import os\nFOUND = {code} + {found} + 0.5 * os.path.exists('helper.py')\n"
     (about := site / "probe-1.dist-info").mkdir(parents=True)

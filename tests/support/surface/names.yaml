@@ -43,7 +43,7 @@ deployments:
   compare: [experiments, baseline, against]
   experiment: [config, points, execute]
   hourly-canary: []
-  nightly-benchmark: [repeat, suite, threshold, baseline]
+  nightly-benchmark: [repeat, threshold, baseline]
   quickstart: [replicates, profile]
   reconcile: []
   study: [study, fail_on_worse, accept]
@@ -84,7 +84,7 @@ files:
     validation.success, validation.warnings]
   export/ledger/alert.parquet: [bytes_transferred, destination_ip, flow, matched, node, protocol, run_id, score, source_ip,
     step, timestamp]
-  export/ledger/block.parquet: [alert, decision, digests, hash, metrics, previous, proposal, run_id, step, support, vote]
+  export/ledger/block.parquet: [digests, hash, previous, run_id, step]
   export/ledger/decision.parquet: [abstain, accept, ballots, outcome, proposal, registered, reject, run_id, step]
   export/ledger/metrics.parquet: [alerts, auroc, benign_blocked, blacklist_coverage, bytes_sent, confirmed, decision_steps,
     expired, false_confirmations, fn, fp, honest_fn, honest_fp, honest_tn, honest_tp, immunity_share, infected, messages_delivered,
@@ -264,8 +264,7 @@ names:
   quorumlab.network.NetworkConfig: [adversary, churn, consensus, detector, dissemination, intervention, metrics, model, n_voters,
     response, signature, simulation, topology, traffic, voting]
   quorumlab.network.Outcome: []
-  quorumlab.network.Plugin: ['__init__(1:config)', '__init__(2:make)', '__init__(3:data_files)', '__init__(4:quick)', config,
-    data_files, make, quick]
+  quorumlab.network.Plugin: ['__init__(1:config)', '__init__(2:make)', '__init__(3:data_files)', config, data_files, make]
   quorumlab.network.RULES: [bft, majority, supermajority, weighted]
   quorumlab.network.TOPOLOGIES: [complete, edge_list, lattice, random, ring, scale_free, small_world]
   quorumlab.network.TRAFFIC: [gaussian, nab, nsl_kdd, smtp, synthetic, table]

@@ -25,7 +25,7 @@ def test_engine_names_no_key_of_a_model():
         f"{path.relative_to(ROOT)}:{node.lineno}"
         for folder in ENGINE
         for path in (ROOT / folder).rglob("*.py")
-        if "migrations" not in path.parts
+        if not {"migrations", "earlier"} & {*path.parts}  # stored data names the models of its time
         for node in ast.walk(ast.parse(path.read_bytes()))
         if isinstance(node, ast.Constant) and str(node.value).partition(".")[0] in OF_MODELS
     ]

@@ -7,12 +7,12 @@ from pathlib import Path
 import nbformat
 import pytest
 
-from quorumlab.flows.cli.main import app
+from quorumlab.flows.cli.main import full_app
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from tests.support.docs.pages import PAGES, ROOT, WITH_PLUGINS, blocks_of, commands_of, name_of
 
-COMMANDS = {info.name or info.callback.__name__ for info in app.registered_commands}
-GROUPS = {group.name for group in app.registered_groups}
+COMMANDS = {info.name or info.callback.__name__ for info in full_app().registered_commands}
+GROUPS = {group.name for group in full_app().registered_groups}
 
 
 @pytest.mark.parametrize("page", PAGES, ids=name_of)

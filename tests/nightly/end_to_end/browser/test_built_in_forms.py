@@ -75,7 +75,6 @@ def test_sweep_from_a_form_to_its_results(services: Program, page: Page, picture
 def fill_in(form: Form, page: Page) -> None:
     """Ask for a small sweep, with a share and a size that are too large."""
     expect(page.get_by_text("Property is type")).to_have_count(0)
-    expect(form.field("shares_of_liars")).to_have_count(0)
     form.run_name.fill(NAME)
     form.choose("adversaries", "poisoner")
     form.add("adversary_shares", 0.1, 1.5)

@@ -11,15 +11,9 @@ import pandas as pd
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.benchmark import (
-    CASES,
-    Case,
-    changes,
-    choose_cases,
-    measure,
-    read_report,
-    write_report,
-)
+from quorumlab.flows.speed.benchmarks.cases import CASES, choose_cases
+from quorumlab.flows.speed.benchmarks.measuring import Case, measure
+from quorumlab.flows.speed.benchmarks.reports import changes, read_report, write_report
 from quorumlab.sim_core.errors import DataError, QuorumlabError, UserError
 from tests.support.commands.inline import call
 
@@ -105,3 +99,21 @@ def test_few_samples_show_a_large_slowdown_or_are_called_too_few(tmp_path, n, co
     write_report(report(*(100 * value for value in values)), tmp_path / "new.json")
     done = call("benchmark", "--compare", str(tmp_path / "old.json"), str(tmp_path / "new.json"))
     assert (done.code, words in done.out) == (code, True)
+
+
+def test_benchmark_compares_files_but_not_with_an_old_suite(tmp_path):
+    def report(name, median, **more):
+        row = {
+            "name": "insert",
+            "unit": "ms",
+            "median": median,
+            "p95": median,
+            "samples": [median] * 5,
+        }
+        (tmp_path / name).write_text(json.dumps({"results": [row], **more}))
+        return str(tmp_path / name)
+
+    files = report("a.json", 100), report("b.json", 115)
+    assert call("benchmark", "--compare", *files).code == 0
+    assert call("benchmark", "--compare", *files, "--threshold", "10%").code == 1
+    assert call("benchmark", "--compare", report("old.json", 1, suite="ledger"), files[1]).code == 2

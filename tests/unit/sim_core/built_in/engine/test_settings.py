@@ -9,7 +9,9 @@ import pytest
 from pydantic import ValidationError
 
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
+from quorumlab.sim_core.built_in.engine.settings.protocol import AdversaryBase, malicious_count
 from quorumlab.sim_core.errors import ConfigurationError, PluginError
+from quorumlab.sim_core.schema import dump_for_key
 
 
 def campaign(**changes: Any) -> dict[str, Any]:
@@ -74,3 +76,11 @@ def test_settings_replace_whole_groups_and_are_validated_again():
     assert (changed.simulation.nodes, changed.simulation.steps) == (6, 100)
     with pytest.raises(ConfigurationError, match=r"topology\.neighbours"):
         config.with_settings({"topology": {"kind": "ring", "neighbours": 6}})
+
+
+def test_count_of_a_plug_in_keeps_its_meaning_and_its_run_key():
+    class Repeater(AdversaryBase):
+        count: int = 7
+
+    assert malicious_count(Repeater(), 10) == 2
+    assert dump_for_key(Repeater()) == {"share": 0.2, "count": 7}

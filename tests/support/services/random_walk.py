@@ -1,12 +1,10 @@
-"""A plug-in model that inherits every optional method from one class: one random walk per run."""
+"""A plug-in model in one file: one random walk per run."""
 
 from typing import ClassVar, Literal
 
 import numpy as np
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.schema import Frozen
-from quorumlab.sim_core.simulation import Direction, Metric, Model, ModelSettings, Progress
+from quorumlab import Direction, Frozen, Metric, Model, ModelSettings, Progress
 
 
 class Walk(Frozen):
@@ -23,15 +21,9 @@ class WalkSettings(ModelSettings):
     walk: Walk = Walk()
 
 
-class WalkExperiment(WalkSettings, ExperimentConfig):
-    """An experiment with random walks."""
-
-    settings: ClassVar = WalkSettings
-
-
 class RandomWalk(Model):
     name = "random_walk"
-    experiment = WalkExperiment
+    settings = WalkSettings
     metrics: ClassVar = {"position": Metric(Direction.HIGHER, is_main=True)}
 
     def version(self):
