@@ -278,7 +278,10 @@ def _why_unfinished(outcome: Outcome) -> str:
         parts.append(f"{n_left} not run")
         advice = f"To run them all: quorumlab resume {outcome.name}"
         if counts["failed"] and not counts["finished"]:
-            advice = f"The first runs of every point failed in the same way. {advice}"
+            advice = (
+                "The first runs of every point failed in the same way. If the others would not, "
+                f"run them with: quorumlab resume {outcome.name}"
+            )
     if _fail_only_with_large_seeds(records):
         advice = (
             "Only runs with a seed of 2^31 or more have failed. If that is too large for the model, "

@@ -186,11 +186,12 @@ class Session:
 
     def warn(self, text: str) -> None:
         """Show a warning, and log it."""
-        _warn(self.listener, self.log, text)
+        self.listener.warn(text)
+        self.log.warning("%s", text)
 
 
-def _warn(listener: ProgressListener, log: Log, text: str) -> None:
-    listener.warn(text)
+def _alert(listener: ProgressListener, log: Log, text: str) -> None:
+    listener.note(f"alert: {text}")  # no warning, since it changes no result
     log.warning("%s", text)
 
 
@@ -243,7 +244,7 @@ def open_session(
             config.monitoring,
             config.alerts,
             ledger.operations,
-            show=partial(_warn, listener, log),
+            show=partial(_alert, listener, log),
             folder=workspace.experiment(name),
         )
         try:

@@ -37,6 +37,8 @@ END_FLAGS = (
     "is_done", "is_finished", "is_over", "has_ended",
 )  # fmt: skip
 """The names of booleans with which models say that they have ended."""
+GOING_FLAGS = ("is_running", "keep_running", "keep_going", "alive", "is_alive")
+"""The names of booleans that models may clear at their end. They can mean other things too."""
 RETURNED = "step"
 """In `stop_when`, this stands for what `step()` has returned."""
 HEAD_START = "QUORUMLAB_HEAD_START"

@@ -32,6 +32,7 @@ from .calling.notebooks import python_of
 from .calling.reporters import Reporters
 from .calling.seeds import Seeds
 from .ending import flush_files
+from .hooks import is_from
 from .libraries import library_versions, may_use_numpy
 from .messages import Description, Request, Response
 from .protocol import PRINTED, Unusable, Values, doubt, is_own_file
@@ -135,6 +136,7 @@ class PythonScript:
             elif advice:
                 raise Unusable(f"{self.target} reported no number. {advice}")
         if not (metrics or report.counters.at_end):  # an empty counter has only zeros
+            _expect_no_arrays(self.target, module)
             raise Unusable(
                 f"{self.target} reported no number. Print lines such as 'wait: 2.5', or name its "
                 "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "
@@ -245,6 +247,22 @@ def _about_dictionaries(module: types.ModuleType) -> str:
         f"If its results are in a dictionary ({listed(names)}), name that, "
         f"as in collect.attributes=[{names[-1]}]"
     )
+
+
+def _expect_no_arrays(target: str, module: types.ModuleType) -> None:
+    """Say how to get numbers from a script whose results have several dimensions."""
+    names = [
+        name
+        for name, value in vars(module).items()
+        if name[0] != "_" and is_from(type(value), "numpy") and getattr(value, "ndim", 0) > 1
+    ]
+    if names:
+        raise Unusable(
+            f"{target} reported no number, and arrays with several dimensions ({listed(names)}) are no "
+            "results. Write a function for each result in reporters.py, such as "
+            f"`def peak(model): return model.{names[-1]}[:, 1].max()`, and set "
+            "collect.reporters=reporters.py"
+        )
 
 
 def _has_numbers(dictionary: Values) -> bool:

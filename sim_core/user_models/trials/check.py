@@ -12,10 +12,11 @@ is simply started again.
 3. `sim_core/runs/same_run.py` compares the numbers, without a tolerance.
 4. A run with `collect.reporters` is also repeated with and without them (`reporters.py`).
 
-There are three verdicts. The run is `reproducible`, or it is not and gets a warning such as "Two runs
-with the same seed differ in wait (0.5 and 51.53)". Its replicates are still independent, so that is no
-reason to fail it. Or the seed is *unchecked*, with a note, because the script failed or the repeated steps
-had no value of some metric.
+There are three verdicts. The run is `reproducible`. Or the seed is *unchecked*, with a note, because the
+script failed or the repeated steps had no value of some metric. Or "two runs with the same seed differ in
+wait (0.5 and 51.53)", and the script is repeated once more. If it differs from itself too, as a measured
+duration does, then each replicate is as good as a run by hand, and a note says so. Only a difference that
+recurs exactly is a warning. It may still be chance, so that is no reason to fail the run.
 
 The check takes a short run, because repeating the longest one can double an experiment's time.
 `tasks/execution/schedule.py` chooses that run, and `ExternalRun._new_check` (`run.py`) starts the check
@@ -133,6 +134,9 @@ class Check:
                 compared = set[str]()
             else:
                 differences, compared = self._compare(done, self._repeat(done, ask))
+            recurs = bool(differences) and (
+                has_only_categories or self._recurs(differences, done, ask)
+            )
         except (ModelFailed, RunTimeout) as error:
             reason = last_printed_error(error.problem) or error.problem.partition("\n")[0]
             text = "The seed could not be checked, because a repeat failed: {subjects}"
@@ -149,12 +153,17 @@ class Check:
         if self._binding.is_python and not self._loaded.isolation.has_forks:
             advice += " If a library may remember earlier runs, set isolation=process fresh=true."
         doubt = Doubt(
-            "not-reproducible",
+            "not-reproducible" if recurs else "varies-by-itself",
             f"Two runs with the same seed differ in {differences_in_words(differences, 'and')}",
             tuple(differences)[:SHOWN],
             f"{advice} To repeat one by hand: quorumlab replay RUN --script",
         )
         return {"reproducible": False, "warnings": [doubt.to_json()]}
+
+    def _recurs(self, differences: Differences, done: Response, ask: Ask) -> bool:
+        """Return whether a second repeat has one of the same differences."""
+        again, _ = self._compare(done, self._repeat(done, ask))
+        return any(repr(again.get(name)) == repr(pair) for name, pair in differences.items())
 
     def _other_categories(self, done: Response, ask: Ask) -> Differences:
         """Repeat the run itself, since its script prints only numbers. Return the categories that differ."""

@@ -27,7 +27,7 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.user_models.binding import LIKE_A_SEED
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Request
-from quorumlab.sim_core.user_models.model_process.protocol import END_FLAGS, Values
+from quorumlab.sim_core.user_models.model_process.protocol import END_FLAGS, GOING_FLAGS, Values
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.run_length import (
     certain_end,
@@ -78,7 +78,8 @@ def _try(settings: ExternalSettings, loaded: LoadedModel) -> None:
     binding = binding_of(settings)
     description = loaded.description
     is_open = settings.simulation.steps == OPEN
-    has_flag_word = not set(END_FLAGS).isdisjoint(description.get("words", ()))
+    words = set(description.get("words", ()))
+    has_flag_word = not words.isdisjoint((*END_FLAGS, *GOING_FLAGS))
     may_ask = "stop_when" in binding.guessed and (has_flag_word or binding.stop_when == "never")
     is_guessed = settings.stop_when is None or has_only_library_flag(settings, description)
     tries_end = is_guessed and (is_open or may_ask)
@@ -93,7 +94,8 @@ def _try(settings: ExternalSettings, loaded: LoadedModel) -> None:
     if tries_end and binding.kind == "program":
         _expect_end_of_program(settings, loaded, request, poll)
     elif tries_end:
-        may_get_flag = has_flag_word or "running" in description.get("words", ())
+        may_stop = description["form"] == "agentpy" and "stop" in words
+        may_get_flag = has_flag_word or may_stop or "running" in words
         ending = _ending(loaded, request | {"task": "end", "may_get_flag": may_get_flag}, poll)
         is_unseen = not ending.was_built and may_get_flag and not description.get("is_mesa")
         if not (is_unseen and binding.kind == "steps"):  # the runs will show its flag, or fail
@@ -132,8 +134,10 @@ def _expect_end(settings: ExternalSettings, loaded: LoadedModel, ending: Ending)
         return
     if ending.failure:
         reason = f"failed in a trial of whether it ends ({ending.failure})"
-    elif has_library:
+    elif has_library and ending.length > 1:
         reason = f"has not ended in a trial of {ending.length:,} steps"
+    elif has_library:
+        reason = "does not set `running` in its own files"
     else:
         reason = "has no flag that ends it, such as `done` or `running`"
     other = "If an attribute says that it has ended, set stop_when=NAME"

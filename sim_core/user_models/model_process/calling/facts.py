@@ -8,6 +8,7 @@ from typing import Any
 from ..hooks import is_from
 from ..messages import Description
 from ..protocol import NeedsWrapper
+from ..reading.report import listed
 from .adapters import AgentPy, Function, HydraApp, Method, Steps
 from .hydra_app import is_hydra_app
 from .source import names_in
@@ -49,9 +50,10 @@ def facts_of(factory: Any, method: str, name: str) -> Description:
     if hasattr(factory, "step") or "step" in in_constructor:
         signatures["step"] = Steps(factory).signature()
     if not signatures:
+        choice = f" ({listed(own)})" if own else ""
         raise NeedsWrapper(
-            f"{name} has neither step() nor run(). If another method runs the model, name that "
-            f"method, as in {name}.{[*own, 'METHOD'][0]}"
+            f"{name} has neither step() nor run(). If another method{choice} does a whole run, name "
+            f"it, as in {name}.METHOD"
         )
     return {
         "form": "class",

@@ -59,6 +59,7 @@ from ..reading.report import Report, summarise
 from .reporters import Reporters
 from .stopping import (
     flags_of,
+    going_flags,
     has_run_out,
     is_boolean,
     question_about_end,
@@ -96,6 +97,8 @@ class Stepper:
     """Whether a flag such as `done` ends the run, because the user has named neither steps nor a flag."""
     began_at_zero = True
     """Whether `running` was the number 0 before the first step."""
+    began_true: tuple[str, ...] = ()
+    """The flags such as `is_running` that were true before the first step."""
     changed: list[str] | None = None
     """What the run's intervention has changed, once it has been made."""
 
@@ -117,6 +120,7 @@ class Stepper:
         self.looks_for_end = "stop_when" in binding["guessed"]
         self.follows_flags = self.looks_for_end and binding["max_steps"] is not None
         self.began_at_zero = self.looks_for_end and has_run_out(model)
+        self.began_true = going_flags(model) if self.looks_for_end else ()
         self.source = "attributes"
         """Where the metrics of the last step came from."""
         held = [*getattr(model, "__dict__", {}).values(), simulator]
@@ -164,6 +168,7 @@ class Stepper:
             self.model,
             self.signals,
             began_at_zero=self.began_at_zero,
+            began_true=self.began_true,
             has_steps=not self.follows_flags,
         )
 

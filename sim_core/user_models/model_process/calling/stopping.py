@@ -6,8 +6,8 @@ follows the `stop_when` that the user has set. Without that setting:
 
 - A boolean `running` ends the run, as it does in Mesa.
 - One of `END_FLAGS` ends a run for which the user has given no steps, since nothing else would.
-- Any other sign of an end contradicts the steps that the user has asked for. Stopping and going on
-  could both be wrong, so the run fails with a question (`question_about_end`).
+- Any other sign of an end is unclear, or contradicts the steps that the user has asked for. Stopping and
+  going on could both be wrong, so the run fails with a question (`question_about_end`).
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from numbers import Real
 from typing import Any
 
-from ..protocol import END_FLAGS, RETURNED
+from ..protocol import END_FLAGS, GOING_FLAGS, RETURNED
 from ..reading.attributes import named_attributes, optional
 
 
@@ -39,10 +39,10 @@ def wants_to_go_on(model: Any, stop_when: str | None, signals: Sequence[bool]) -
     return is_set if negation else not is_set
 
 
-def flags_of(model: Any) -> dict[str, bool]:
-    """Return those of `END_FLAGS` that are booleans of the model."""
+def flags_of(model: Any, names: Sequence[str] = END_FLAGS) -> dict[str, bool]:
+    """Return those of `names` that are booleans of the model."""
     flags = {}
-    for name in END_FLAGS:
+    for name in names:
         value = _peek(model, name)
         if value is not None and is_boolean(value):
             flags[name] = bool(value)
@@ -54,6 +54,11 @@ def raised_flag(model: Any) -> str | None:
     return next((name for name, is_set in flags_of(model).items() if is_set), None)
 
 
+def going_flags(model: Any) -> tuple[str, ...]:
+    """Return those of `GOING_FLAGS` that are true."""
+    return tuple(name for name, is_set in flags_of(model, GOING_FLAGS).items() if is_set)
+
+
 def has_run_out(model: Any) -> bool:
     """Return whether `running` is the number 0."""
     value = _peek(model, "running")
@@ -61,16 +66,25 @@ def has_run_out(model: Any) -> bool:
 
 
 def question_about_end(
-    model: Any, signals: Sequence[bool], *, began_at_zero: bool, has_steps: bool
+    model: Any,
+    signals: Sequence[bool],
+    *,
+    began_at_zero: bool,
+    began_true: Sequence[str],
+    has_steps: bool,
 ) -> str | None:
     """Return what to ask before another step, if the model shows a sign of its end.
 
-    A `running` that `began_at_zero` counts something, and is no such sign.
+    A `running` that `began_at_zero` counts something, and is no such sign. Of `GOING_FLAGS`, only those
+    that `began_true` can be one.
     """
     if flag := raised_flag(model):
         return ask(f"`{flag}` is true", flag, has_steps=has_steps)
     if not began_at_zero and has_run_out(model):
         return ask("`running` has become 0", "not running", has_steps=has_steps)
+    for name, is_set in flags_of(model, began_true).items():
+        if not is_set:
+            return ask(f"`{name}` has become false", f"not {name}", has_steps=has_steps)
     if len(signals) > 1:
         setting = RETURNED if signals[1] else f"not {RETURNED}"
         return ask(f"step() has returned {signals[1]}", setting, has_steps=has_steps)

@@ -45,8 +45,8 @@ def try_to_end(stepper: Stepper, horizon: int, *, may_get_flag: bool) -> Values:
 
 
 def _has_sign(stepper: Stepper) -> bool:
-    has_running = optional(stepper.model, "running", None) is not None
-    return bool(has_running or stepper.signals or flags_of(stepper.model))
+    """Return whether something could end a run. Every Mesa model has `running`, so that is not enough."""
+    return bool(stepper.signals or stepper.began_true or flags_of(stepper.model))
 
 
 def _is_cleared(stepper: Stepper, flag: str) -> bool:

@@ -57,6 +57,18 @@ class LateFlag(Clock):
         if self.t == self.end:
             self.finished = True
 
+class Going(Clock):
+    def look(self):
+        self.is_running = self.t < self.end
+
+class Living(Clock):
+    def look(self):
+        self.alive = self.t < self.end
+
+class Dormant(Clock):
+    def look(self):
+        self.alive = 2 < self.t < self.end
+
 class Property(Clock):
     def look(self):
         pass
@@ -202,6 +214,8 @@ def test_other_commands_ask_for_the_steps_too(command):
         ("Method", "is_done"),
         ("Number", "not running"),
         ("Returning", "not step"),
+        ("Going", "not is_running"),
+        ("Living", "not alive"),
     ],
 )
 def test_sign_of_the_end_is_neither_followed_nor_passed_without_asking(model, stop_when):
@@ -212,6 +226,25 @@ def test_sign_of_the_end_is_neither_followed_nor_passed_without_asking(model, st
     for setting, t in ((stop_when, 5), ("never", 9)):
         found = ran(*given, f"stop_when={setting}")
         assert (found.values("t"), found.warnings) == ([t], [])
+
+
+def test_flag_that_begins_false_is_no_sign_of_the_end():
+    found = ran("--model", "m.py:Dormant", "parameters.end=5", "simulation.steps=9", ONE)
+    assert (found.values("t"), found.warnings) == ([9], [])
+
+
+def test_mesa_model_that_never_names_its_flag_is_refused_after_one_step():
+    Path("endless.py").write_text(
+        "import mesa\n"
+        "class Endless(mesa.Model):\n"
+        "    def __init__(self):\n"
+        "        super().__init__()\n"
+        "        self.level = 1\n"
+        "    def step(self):\n"
+        "        assert self.steps < 50\n"
+    )
+    said = refusal("--model", "endless.py:Endless")
+    assert ("does not set `running`" in said, "simulation.steps=N" in said) == (True, True)
 
 
 def test_run_fails_at_a_flag_that_the_trial_has_not_reached():
