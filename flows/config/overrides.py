@@ -23,7 +23,6 @@ from quorumlab.flows.config.search_path import files_of
 from quorumlab.flows.config.title_strings import SETTING as TITLE
 from quorumlab.flows.config.title_strings import is_literal_title
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
-from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.runs.formulas import (
@@ -323,8 +322,6 @@ def _objection(override: Any) -> str | None:
     for name in re.split(r"[\[\], '\"]+", value):
         known = choices_of(group, below=name.rpartition("/")[0])
         if name not in ("", "null", *known, *files_of(group)):
-            if group == "study" and name.startswith("laws/"):
-                return LAWS
             return f"could not find {name!r} in conf/{group}, which has: {' '.join(known)}"
     return None
 

@@ -39,11 +39,6 @@ def python_call(*, quiet: bool) -> Iterator[None]:
         _call.reset(token)
 
 
-def is_python_call() -> bool:
-    """Return whether this code runs within `python_call`."""
-    return _call.get() is not None
-
-
 def note_early(message: str) -> None:
     """Print a note on stderr, unless the caller has asked for silence."""
     call = _call.get()

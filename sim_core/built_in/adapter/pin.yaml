@@ -10,7 +10,7 @@ files:
 
   __init__.py: 459917876f8ea8b37a098c69bd8d9de1
 
-  adversaries.py: baa5d3b0b56a2bf8e3666564e195d82f
+  adversaries.py: 4882f9a69f733f255b42feffaeb0e36e
 
   arrays.py: 6a66209aeabae4412ca4314ec1c24f2d
 
@@ -56,7 +56,7 @@ files:
 
   philox.py: 01ee894affe9827bf916e43a6713560a
 
-  plugins.py: 536e028cab1645b356b73348428a14dd
+  plugins.py: fd542f3f18d064965dfefdffe4ee443c
 
   proposing.py: 787d8f8a27307214e7024a2b4469e208
 

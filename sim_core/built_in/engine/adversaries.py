@@ -19,7 +19,6 @@ from quorumlab.sim_core.built_in.engine.settings.protocol import (
     SybilAdversary,
     malicious_count,
 )
-from quorumlab.sim_core.compat.plugins import current_adversary
 
 Ballots = NDArray[np.uint8]
 
@@ -155,7 +154,7 @@ def make_adversary(config: NetworkConfig) -> Adversary:
     """Return the strategy that `config.adversary.kind` names."""
     kind = config.adversary.kind
     make = ADVERSARIES.get(kind) or load("adversary", kind).make
-    adversary: Adversary = current_adversary(make(config.adversary))
+    adversary: Adversary = make(config.adversary)
     return adversary
 
 

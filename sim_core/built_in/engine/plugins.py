@@ -17,7 +17,6 @@ from typing import Any, Literal, get_args, get_origin
 
 from pydantic import ValidatorFunctionWrapHandler, WrapValidator
 
-from quorumlab.sim_core.compat import finder
 from quorumlab.sim_core.errors import PluginError
 
 ENTRY_POINTS = {
@@ -50,8 +49,6 @@ class Plugin:
     `Traffic` from the whole `NetworkConfig` and streams."""
     data_files: Callable[[Any], tuple[Path, ...]] | None = None
     """For file-based traffic: returns the files for given settings. Their content is part of run keys."""
-    quick: Mapping[str, Any] | None = None
-    """Not used. Plug-ins of the first release pass it."""
 
 
 @cache
@@ -86,7 +83,6 @@ def load(group: str, kind: str) -> Plugin:
         raise PluginError(f"{group}={kind}: offered by {packages}. Uninstall one of them")
     what = f"plug-in {group}={kind} of package {packages} ({entries[0].value}) cannot be used"
     advice = f"Fix the package, or uninstall it: pip uninstall {packages}"
-    finder.install()  # for installations whose .pth files Python has not read
     try:
         plugin: Plugin = entries[0].load()
     except Exception as error:  # third-party code can raise anything

@@ -28,7 +28,7 @@ CORE = {
     "flows": "cli cli.commands config services terminal",
     "tasks": "execution history mlflow mlflow.live monitoring prefect report validation",
     "sim_core": """
-        analysis analysis.comparison analysis.comparison.sweeps analysis.uncertainty compat config
+        analysis analysis.comparison analysis.comparison.sweeps analysis.uncertainty config
         findings findings.charts findings.figures ledger ledger.earlier ledger.migrations methods
         methods.sweep metrics model_interface runs runs.records system system.folders system.machine text versions
         user_models user_models.detection user_models.trials user_models.model_process

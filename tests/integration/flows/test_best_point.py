@@ -25,7 +25,7 @@ def model(monkeypatch):
 @pytest.mark.nightly
 def test_replicates_go_to_the_points_that_can_win_also_after_an_interruption(tmp_path, monkeypatch):
     outcome = run_inline(tmp_path, *POINTS, UNTIL)
-    counts = Counter(record.label for record in outcome.findings.records)
+    counts = Counter(record.label for record in outcome.results.records)
     assert counts["x9"] == 10 < counts["x3"] == max(counts.values())
     summary = json.loads((tmp_path / "experiments/e/summary.json").read_text())
     assert summary["best"] == {"wait": ["x3"]}
@@ -65,7 +65,7 @@ def test_incomplete_rule_is_refused(tmp_path, rule, reason):
 
 def test_single_point_with_identical_replicates_says_so(tmp_path, monkeypatch):
     install(monkeypatch, lambda *_: {"wait": 4.2})
-    (warning,) = run_inline(tmp_path, *scripted()).findings.warnings
+    (warning,) = run_inline(tmp_path, *scripted()).results.warnings
     assert "identical results" in warning
 
 

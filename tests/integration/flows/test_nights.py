@@ -7,9 +7,9 @@ import pytest
 
 from quorumlab.dashboard import page_compare
 from quorumlab.flows.config.compose import compose_experiment, compose_study
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.history.nights import judge_night
+from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call
 
 MODEL = """

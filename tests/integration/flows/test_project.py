@@ -16,13 +16,13 @@ from quorumlab.flows.cli.commands.init import init_project
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.flows.deployed.model_form import model_form
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.services.register import register_deployments
 from quorumlab.flows.study import study
 from quorumlab.flows.sweep import sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.history.nights import accept_night, judge_night
+from tests.support.commands.direct import run_experiment
 from tests.support.services.receivers import receiving
 
 MODEL = """

@@ -30,7 +30,7 @@ def first_run(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def findings(first_run) -> Any:
-    return run_inline(first_run[0], "+study=quickstart").findings
+    return run_inline(first_run[0], "+study=quickstart").results
 
 
 def test_first_run_ends_with_verdicts(first_run):

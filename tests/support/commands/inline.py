@@ -16,11 +16,11 @@ import pytest
 
 from quorumlab.flows.cli import main
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
+from tests.support.commands.direct import run_experiment
 
 QUICK = {
     "executor": "inline",
@@ -95,7 +95,7 @@ def run_inline(
 
 def heads(outcome: Outcome) -> dict[str, str]:
     """Return the ledger head of each run, by run key."""
-    return {record.run_id: record.ledger_head for record in outcome.findings.records}
+    return {record.run_id: record.ledger_head for record in outcome.results.records}
 
 
 def ledger_rows(workspace: Path) -> dict[str, list[Any]]:

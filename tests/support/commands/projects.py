@@ -36,7 +36,7 @@ def run(model, *overrides, listener: OutcomeListener | None = None):
 def results(model, *overrides):
     """Return the `result` of each run, and how many runs were reused."""
     outcome = run(model, *overrides)
-    records = outcome.findings.records
+    records = outcome.results.records
     assert outcome.state == "finished", records[0].error
     return [record.metrics["result"] for record in records], outcome.counts["reused"]
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from quorumlab.sim_core.built_in.adapter.identity import FOLDER
 from quorumlab.sim_core.built_in.adapter.pin import file_hashes
 
-SHARED = {"compat", "compat.plugins", "errors", "hashing", "schema", "text.messages"}
+SHARED = {"errors", "hashing", "schema", "text.messages"}
 SHARED |= {"model_interface.entries", "model_interface.simulation", "system.folders.temporary"}
 """Modules that the network may import besides its own: none of them computes a result."""
 OF_SIMULATION = {"Arrays", "Entries", "EntryKind", "ExecutionOptions", "Metrics"}

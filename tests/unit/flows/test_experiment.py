@@ -58,7 +58,7 @@ def test_experiment_grows_by_replicates_points_and_steps(tmp_path: Path) -> None
     argv += ("+points.flipped=['adversary=flipper']",)
     wider = run_inline(tmp_path, *argv)
     assert (wider.counts["reused"], wider.counts["finished"]) == (6, 9)
-    longer = run_inline(tmp_path, *argv, "simulation.steps=40").findings.records
+    longer = run_inline(tmp_path, *argv, "simulation.steps=40").results.records
     assert {(r.resumed_from_step, r.steps_executed) for r in longer} == {(30, 10)}
 
 
@@ -72,7 +72,7 @@ def test_name_of_another_experiment_is_refused(tmp_path: Path) -> None:
 def test_failed_runs_are_tried_again(tmp_path: Path) -> None:
     late = run_inline(tmp_path, *NAMED, "limits.max_seconds=0.000001")
     assert (late.state, late.counts["failed"]) == ("failed", 4)
-    assert all("limits.max_seconds" in str(r.error) for r in late.findings.records)
+    assert all("limits.max_seconds" in str(r.error) for r in late.results.records)
     assert run_inline(tmp_path, *NAMED).counts["finished"] == 4
 
 
@@ -82,7 +82,7 @@ def test_more_detail_needs_the_runs_again_and_is_kept(tmp_path: Path) -> None:
     assert many.counts["reused"] == 0
     assert heads(few) == heads(many)
     assert run_inline(tmp_path, *NAMED).counts["reused"] == 4
-    longer = run_inline(tmp_path, *NAMED, "simulation.steps=40").findings.records
+    longer = run_inline(tmp_path, *NAMED, "simulation.steps=40").results.records
     assert {r.steps_executed for r in longer} == {10}
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database:
         ((last,),) = database.execute("SELECT max(step) FROM alert")
@@ -132,7 +132,7 @@ def test_status_shows_whole_keys_and_heads_in_a_narrow_terminal(finished: Path) 
 def test_broken_run_is_quarantined_and_restored_by_replay(tmp_path: Path, change: str) -> None:
     strict = (*NAMED, "validation.mode=strict")
     sound = run_inline(tmp_path, *strict)
-    victim = sound.findings.records[0]
+    victim = sound.results.records[0]
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database, database:
         database.execute(f"UPDATE {change}", (victim.number,))
     rechain(tmp_path / "ledger.db", victim.run_id, with_links=False)
@@ -141,7 +141,7 @@ def test_broken_run_is_quarantined_and_restored_by_replay(tmp_path: Path, change
     assert (refused.state, refused.counts["quarantined"]) == ("failed", 1)
     assert refused.validation is not None
     assert {f["run_id"] for f in refused.validation["failed"]} == {victim.run_id}
-    assert [point["f1"].n for point in refused.findings.points] == [1, 2]
+    assert [point["f1"].n for point in refused.results.points] == [1, 2]
 
     status = call("status", "small", "--workspace", str(tmp_path), columns=80).out
     assert re.search(rf"1 run quarantined at .*\(run {victim.run_id[:12]}\)", status)

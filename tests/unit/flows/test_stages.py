@@ -7,13 +7,14 @@ from unittest.mock import Mock
 import pytest
 
 from quorumlab import load, stages
-from quorumlab.flows.experiment import report_experiment, run_experiment
+from quorumlab.flows.experiment import report_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import open_session
+from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call
 from tests.support.own_models.batched_walk import (
     RandomWalk,
@@ -96,7 +97,7 @@ def test_finished_experiment_is_shown_with_its_warnings_after_the_code_changed(t
     assert "nothing simulated" in resumed.out
     assert resumed.out.count(DOUBT) == 1
     results = load("walks", workspace=tmp_path)
-    assert list(results.runs["run_id"]) == [record.run_id for record in first.findings.records]
+    assert list(results.runs["run_id"]) == [record.run_id for record in first.results.records]
     assert results.warnings == [DOUBT]
 
 

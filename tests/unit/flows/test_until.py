@@ -35,7 +35,7 @@ UNTIL = (
 
 
 def counts(outcome: Any) -> Counter[str]:
-    return Counter(record.label for record in outcome.findings.records)
+    return Counter(record.label for record in outcome.results.records)
 
 
 @pytest.fixture(scope="module")
@@ -48,7 +48,7 @@ def fixed(tmp_path_factory: pytest.TempPathFactory) -> Any:
 def expected(fixed: Any) -> dict[str, int]:
     """Return how many replicates the rule asks for at each point."""
     found = dict(
-        zip(fixed.findings.labels, counts_so_far(fixed.findings.records, 2, RULE, 2), strict=True)
+        zip(fixed.results.labels, counts_so_far(fixed.results.records, 2, RULE, 2), strict=True)
     )
     assert len(set(found.values())) == 2, "points with equal numbers would show little"
     return found

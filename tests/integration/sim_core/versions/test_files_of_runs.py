@@ -35,8 +35,8 @@ def model(*lines, top=""):
 
 def warnings(*arguments):
     outcome = run(*arguments)
-    assert outcome.state == "finished", [record.error for record in outcome.findings.records]
-    return " ".join(outcome.findings.warnings)
+    assert outcome.state == "finished", [record.error for record in outcome.results.records]
+    return " ".join(outcome.results.warnings)
 
 
 @pytest.mark.parametrize("program", [SCRIPT, POOL])
@@ -132,7 +132,7 @@ def test_cache_that_is_tried_and_then_written_is_an_output():
 def test_earlier_output_that_the_model_misses_is_named_and_then_seen():
     model("x == 2 and open('fit', 'w')", "return 9 if os.path.exists('fit') else 1")
     results(FUNCTION, "parameters.x=2")
-    assert "inputs=[fit]" in run(FUNCTION).findings.records[0].error
+    assert "inputs=[fit]" in run(FUNCTION).results.records[0].error
     assert results(FUNCTION, "inputs=[fit]") == ([9], 0)
 
 
@@ -152,7 +152,7 @@ def test_shared_file_fails_the_runs_only_if_runs_overlap():
     write({"m.sh": f"{meet}; echo result: 1 | dd of=out/r conv=notrunc"})
     Path("out").mkdir()
     shared = ("sh m.sh {seed}", TWO, "ignore=[out/]", "collect.file=out/r", "limits.max_seconds=60")
-    records = run(*shared, "executor=processes", "executor.num_cpus=2").findings.records
+    records = run(*shared, "executor=processes", "executor.num_cpus=2").results.records
     assert ["at the same time" in record.error for record in records] == [True, True]
     assert results(*shared) == ([1, 1], 0)
 

@@ -21,7 +21,7 @@ def models(project):
 
 def record(steps, *more, model="m.py:Field", listener=None):
     settings = ("checkpoint.every=4", "experiment.name=a", f"simulation.steps={steps}")
-    return run(model, *settings, *more, listener=listener).findings.records[0]
+    return run(model, *settings, *more, listener=listener).results.records[0]
 
 
 def files():

@@ -209,7 +209,7 @@ def test_replay_changes_no_file_and_brings_back_a_missing_one():
         "[open(name, 'w').write('run') for name in ('a.txt', 'b.txt')]",
         "return open('log.csv', 'a').write('1\\n')",
     )
-    (record,) = run(model).findings.records
+    (record,) = run(model).results.records
     write({"a.txt": "corrected"})
     Path("b.txt").unlink()
     assert call("replay", record.run_id).code == 0
@@ -270,7 +270,7 @@ def test_exit_handler_of_the_import_runs_and_an_endless_thread_is_named():
     """
         }
     )
-    assert "still running" in run("m.py:f").findings.warnings[0]
+    assert "still running" in run("m.py:f").results.warnings[0]
     assert Path("last.txt").read_text() == "end"
 
 

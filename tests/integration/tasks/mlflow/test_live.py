@@ -11,7 +11,6 @@ import pytest
 from mlflow import MlflowClient
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUnwatched, RunFailed
 from quorumlab.sim_core.ledger.access import opened
@@ -20,6 +19,7 @@ from quorumlab.tasks.mlflow.reminders import left_reminders
 from quorumlab.tasks.session import ProgressListener
 from tests.integration.tasks.mlflow.test_additions import annotate, expect_annotations
 from tests.integration.tasks.mlflow.test_tracking import KilledError, client_of
+from tests.support.commands.direct import run_experiment
 from tests.support.surface.services import lost_in_mlflow
 
 MODEL = """

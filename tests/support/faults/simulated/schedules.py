@@ -26,7 +26,6 @@ from rich.console import Console
 
 from quorumlab.flows import experiment
 from quorumlab.flows.cli.commands import reconcile
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.ledger import access, claims, experiments, transactions, writer
@@ -40,6 +39,7 @@ from quorumlab.tasks import publish, register, session, simulate
 from quorumlab.tasks.execution import simulate_batch
 from quorumlab.tasks.mlflow import runs as mlflow_runs
 from quorumlab.tasks.mlflow.live.updates import LiveUpdates
+from tests.support.commands.direct import run_experiment
 from tests.support.faults.simulated.machine import (
     Clock,
     Disk,

@@ -73,7 +73,7 @@ def test_warnings_of_uncertain_inputs_are_inherited_unmerged(tmp_path, monkeypat
 
 def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch):
     install(monkeypatch, lambda _, n: {"wait": [2.0, inf, nan][n], "cost": 1.0})
-    findings = run_inline(tmp_path, *scripted(), "++comparison.cost={wait: 3, cost: 1}").findings
+    findings = run_inline(tmp_path, *scripted(), "++comparison.cost={wait: 3, cost: 1}").results
     assert [record.metrics["cost"] for record in findings.records] == [7, inf, None]
     assert findings.main_metrics == ["wait", "metrics.cost", "cost"]
     assert findings.points[0]["cost"].mean == inf
@@ -129,18 +129,16 @@ def test_the_network_has_expressions_and_checks_them_before_it_runs(tmp_path):
         run_inline(tmp_path, *small, "comparison.metrics=['sum(message_sent)']")
     assert not (tmp_path / "ledger.db").exists()
     outcome = run_inline(tmp_path, *small, "comparison.metrics=['sum(nodes_up[2:])',length]")
-    found = [
-        (r.metrics["sum(nodes_up[2:])"], r.metrics["length"]) for r in outcome.findings.records
-    ]
+    found = [(r.metrics["sum(nodes_up[2:])"], r.metrics["length"]) for r in outcome.results.records]
     assert found == [(80, 12)] * 2
-    assert set(outcome.findings.steps.columns[4:]) == set(
+    assert set(outcome.results.steps.columns[4:]) == set(
         model_registry.load_model("network").series
     )
 
 
 def test_curves_do_not_average_the_survivors_only(tmp_path, monkeypatch):
     install(monkeypatch, lambda _, n: wave(2 + 2 * n, n))
-    findings = run_inline(tmp_path, *scripted(steps=10, replicates=2)).findings
+    findings = run_inline(tmp_path, *scripted(steps=10, replicates=2)).results
     chart = load("e", workspace=tmp_path).plot(x="step", y="ill")
     assert chart.data["mean"].tolist() == [1, 2, 2, 2.5, 2, 1.5, 1]
     assert "runs that stopped early keep their final value" in chart.title["subtitle"]
@@ -216,6 +214,6 @@ def test_times_of_points_with_common_first_steps_are_compared_with_a_caution(tmp
 @pytest.mark.parametrize("value", [None, "lockdown", {"step": None}])
 def test_other_setting_named_intervention_brings_no_caution(tmp_path, monkeypatch, value):
     install(monkeypatch, rising("wait"))
-    records = run_inline(tmp_path, *scripted(0, 1)).findings.records
+    records = run_inline(tmp_path, *scripted(0, 1)).results.records
     changed = [replace(record, config={"intervention": value}) for record in records]
     assert not list(resource_cautions(changed, "cpu_seconds"))

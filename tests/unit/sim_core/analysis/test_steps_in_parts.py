@@ -77,12 +77,12 @@ def test_table_has_the_series_that_only_later_runs_report(tmp_path, monkeypatch)
     assert list(table) == ["run_id", "label", "script.x", "replicate", "step", "b", "z"]
     assert table["z"].tolist() == [0, 0, 0, 1, 1, 0, 1, 1]
     assert table["b"].fillna(0).tolist() == [0, 0, 0, 0, 7, 8, 7, 8]
-    assert_frame_equal(table, outcome.findings.steps)
+    assert_frame_equal(table, outcome.results.steps)
 
 
 def test_setting_with_the_name_of_a_series_leaves_it_alone(tmp_path, monkeypatch):
     install(monkeypatch, lambda *_: Progress({"y": 1.0}, metrics={"script.x": [7, 8]}))
-    steps = run_inline(tmp_path, *scripted(0, 1, steps=2, replicates=1)).findings.steps
+    steps = run_inline(tmp_path, *scripted(0, 1, steps=2, replicates=1)).results.steps
     assert steps["settings.script.x"].tolist() == [0, 0, 1, 1]
     assert steps["script.x"].tolist() == [7, 8, 7, 8]
     parts = read_steps(tmp_path / "experiments" / "e" / "steps.parquet")

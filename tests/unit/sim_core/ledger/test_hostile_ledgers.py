@@ -16,7 +16,6 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.inspect import show_experiments, show_runs, verify_workspace
 from quorumlab.flows.cli.commands.reconcile import find_repairs
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.launch import prepare
 from quorumlab.flows.stored_settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
@@ -25,6 +24,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.location import read_ledger_settings
 from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.system.folders.workspace import Workspace
+from tests.support.commands.direct import run_experiment
 from tests.support.faults.refusals import MAX_CHARACTERS, refused
 
 OVERRIDES = (

@@ -117,9 +117,9 @@ def test_impossible_draws_are_named_before_any_run(factors, more, words):
 
 def test_drawn_run_of_the_built_in_model_is_the_run_with_that_setting(tmp_path):
     drawn = run_inline(tmp_path, *SMALL, SHARE, "experiment.replicates=2", "experiment.name=e")
-    share = drawn.findings.runs["adversary.share"][1]
+    share = drawn.results.runs["adversary.share"][1]
     plain = run_inline(tmp_path, *SMALL, f"adversary.share={share}", "experiment.replicates=2")
-    assert drawn.findings.runs["messages_sent"][1] == plain.findings.runs["messages_sent"][1]
+    assert drawn.results.runs["messages_sent"][1] == plain.results.runs["messages_sent"][1]
     more = run_inline(tmp_path, *SMALL, SHARE, "experiment.replicates=3", "experiment.name=e")
     assert more.counts["reused"] == 2
     assert heads(drawn).items() <= heads(more).items()

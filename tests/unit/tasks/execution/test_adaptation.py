@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.config import AdaptationConfig
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.tasks.execution import batches
 from quorumlab.tasks.execution.batches import CALM_CHECKS, Adaptation
 from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS
+from tests.support.commands.direct import run_experiment
 
 ENOUGH = (20.0, 10.0)
 """Percent of memory in use, and of the processors that other programs use."""

@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.flows.stored_settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
@@ -21,6 +20,7 @@ from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.outcome import Outcome
+from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import OutcomeListener, run_inline
 
 SMALL = "simulation={nodes: 8, flows_per_node: 10, steps: 20}"
@@ -77,8 +77,7 @@ def optimised(folder: Path, *overrides: str, watcher: Watcher | None = None) -> 
     config = composed(folder, *overrides)
     outcome = execute(config, [], watcher or Watcher())
     assert outcome is not None
-    assert outcome.optimisation is not None
-    return outcome.optimisation
+    return outcome.conclusion.analyses["optimisation"]
 
 
 def runs_in(folder: Path) -> list[tuple[Any, ...]]:
@@ -143,8 +142,7 @@ def test_interrupted_optimisation_ends_as_an_uninterrupted_one(
     again = (config, first) if resumed_by == "command" else stored_experiment(tmp_path, "best")
     outcome = execute(*again, resumed)
     assert outcome is not None
-    assert outcome.optimisation is not None
-    assert outcome.optimisation.best == whole.found.best
+    assert outcome.conclusion.analyses["optimisation"].best == whole.found.best
     assert runs_in(tmp_path) == runs_in(whole.folder)
     assert not set(stopped.executed) & set(resumed.executed)
 

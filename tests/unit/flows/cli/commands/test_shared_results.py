@@ -85,7 +85,7 @@ def test_damage_shows_everywhere_and_replay_restores_every_horizon_with_its_time
 
 
 def test_deleted_result_is_reported_and_restored():
-    recall = run("one", 4).findings.runs["recall"]
+    recall = run("one", 4).results.runs["recall"]
     sql("DELETE FROM summary WHERE run = 1")
     assert "its result is missing" in call("verify", first_key()).out
     assert call("replay", first_key()).code == 0
@@ -105,7 +105,7 @@ def test_stopped_replay_changes_nothing():
 
 
 def test_damaged_run_without_a_result_is_simulated_anew():
-    heads = run("one", 4).findings.runs["ledger_head"]
+    heads = run("one", 4).results.runs["ledger_head"]
     sql("DELETE FROM summary WHERE run = 1")
     sql("UPDATE experimentrun SET run_state = 'running' WHERE run = 1")
     sql("UPDATE run SET state = 'running', head = 'other' WHERE id = 1")

@@ -1,0 +1,12 @@
+"""Call the stages of an experiment directly, without the checks and services of a command."""
+
+from quorumlab.flows.experiment import expect_finished, report_experiment, run_named, unchecked_plan
+from quorumlab.tasks.plan import plan_experiment
+
+
+def run_experiment(config, points, orchestrator=None, *, execute=True, listener=None):
+    """Run what has no result yet. Without `execute`, only report the stored results."""
+    if not execute:
+        name = config.experiment.name or plan_experiment(config, points).name
+        return expect_finished(report_experiment(name, config, orchestrator, listener=listener))
+    return run_named(unchecked_plan(config, points), orchestrator, listener=listener)
