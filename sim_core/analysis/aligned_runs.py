@@ -69,6 +69,7 @@ class _Span:
     begin: float = -math.inf
     last_event: float = -math.inf
     cut_off: float = math.inf
+    first_stop: float = math.inf
 
 
 class AlignedRuns:
@@ -100,6 +101,8 @@ class AlignedRuns:
         """The number of runs whose clock has a value."""
         self.is_cut = False
         """Whether a point omits times at which only some of its runs have values."""
+        self.has_stopped_runs = False
+        """Whether a run has stopped by itself before the clock's last time, and so keeps its value."""
         self._collected: dict[str, dict[str, Flags]] = {}
         """By series and label, the steps at which some run has a value other than its last."""
         self._lasts: dict[str, dict[str, int]] = {}
@@ -158,6 +161,7 @@ class AlignedRuns:
         span.last_event = lasts.max(initial=span.last_event)
         has_stopped = (batch.lengths < batch.ends) & (batch.records[0].horizon > 1)
         span.cut_off = lasts.min(where=has_events & ~has_stopped, initial=span.cut_off)
+        span.first_stop = lasts.min(where=has_events & has_stopped, initial=span.first_stop)
 
     def has_steps(self, name: str) -> bool:
         """Return whether a series has a value after the first step, where scalars are stored."""
@@ -246,6 +250,8 @@ class AlignedRuns:
             span.cut_off + rounding < span.last_event or not np.isnan(aligned[:, is_early]).all()
         )
         aligned[:, is_early] = np.nan
+        end = min(span.cut_off, grid[-1])
+        self.has_stopped_runs |= span.first_stop + rounding < end
         return aligned
 
 

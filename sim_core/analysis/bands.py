@@ -9,12 +9,15 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.estimates import percentiles_of
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.config.experiment import TimeConfig
 
 LEVELS = (2.5, 25, 50, 75, 97.5)
 FEWEST_PAIRS = 3
+MAX_SIZE = 1e150
+"""The square of a larger difference could overflow."""
 Curves = Mapping[tuple[int, int], Values]
 """The series of a point's runs, by seed and replicate."""
 
@@ -75,7 +78,8 @@ def bands_of(
 ) -> Bands:
     """Return the bands of a series.
 
-    Percentiles ignore missing values. A difference is NaN at steps where any pair lacks a value.
+    Percentiles ignore missing values, and count infinite ones. A difference is NaN at steps where
+    any pair lacks a finite value.
 
     Args:
         metric: The name of the series.
@@ -90,14 +94,10 @@ def bands_of(
     differences = {}
     baseline_curves = independent.get(baseline, {})
     for label, runs in points.items():
-        values = np.array(list(runs.values()))
-        percentiles[label] = np.full((len(LEVELS), values.shape[1]), np.nan)
-        has_any = ~np.isnan(values).all(axis=0)
-        filled = values[:, has_any]
-        point_percentiles = np.nanpercentile(filled, LEVELS, axis=0)
-        percentiles[label][:, has_any] = point_percentiles
+        percentiles[label] = percentiles_of(np.array(list(runs.values())), LEVELS)
         curves = independent[label] if label != baseline else {}
-        pairs = [curves[key] - baseline_curves[key] for key in curves if key in baseline_curves]
+        with np.errstate(over="ignore", invalid="ignore"):
+            pairs = [curves[key] - baseline_curves[key] for key in curves if key in baseline_curves]
         if len(pairs) >= FEWEST_PAIRS and (band := _difference(pairs, alpha)):
             differences[label] = band
     return Bands(metric, grid, percentiles, baseline, differences, time)
@@ -105,7 +105,7 @@ def bands_of(
 
 def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:
     differences = np.array(pairs)
-    is_complete = ~np.isnan(differences).any(axis=0)
+    is_complete = (np.abs(differences) < MAX_SIZE).all(axis=0)
     if not is_complete.any():
         return None
     mean, half_width = np.full((2, differences.shape[1]), np.nan)

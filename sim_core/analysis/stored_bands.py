@@ -30,7 +30,6 @@ MAX_VALUES = 5_000_000
 
 Beyond that, spans of steps are averaged. All runs are always used.
 """
-MAX_SIZE = 1e150
 SAMPLED_RUNS = 200
 """A metric is not a series if this many evenly spread runs all have only a single value."""
 
@@ -72,7 +71,7 @@ def with_bands(
 
 def _is_total(bands: Bands) -> bool:
     """Return whether the curves never fall. The steps at which such curves differ matter less."""
-    return not any((np.diff(values) < 0).any() for values in bands.percentiles.values())
+    return not any((values[:, 1:] < values[:, :-1]).any() for values in bands.percentiles.values())
 
 
 def read_bands(
@@ -116,13 +115,14 @@ def read_bands(
             points.setdefault(label, {})[run.pairing] = curve
             draw = run.pairing if run.draw is None else (run.seed, run.draw)
             draws.setdefault(label, {}).setdefault(draw, []).append(curve)
-    means = {
-        label: {
-            draw: curves[0] if len(curves) == 1 else np.mean(curves, axis=0)
-            for draw, curves in point_draws.items()
+    with np.errstate(over="ignore", invalid="ignore"):  # opposite infinities have no mean
+        means = {
+            label: {
+                draw: curves[0] if len(curves) == 1 else np.mean(curves, axis=0)
+                for draw, curves in point_draws.items()
+            }
+            for label, point_draws in draws.items()
         }
-        for label, point_draws in draws.items()
-    }
     return bands_of(name, grid, points, means, baseline, alpha, time)
 
 
@@ -133,7 +133,7 @@ def _longest(ledger: Ledger, runs: Sequence[RunRecord], key: str) -> int:
 def _carried(values: Values, length: int, horizon: int, n_steps: int) -> Values:
     """Return a value for each step, carrying the final value to the horizon after an early stop."""
     curve = np.full(n_steps, np.nan)
-    curve[: len(values)] = np.where(np.abs(values) < MAX_SIZE, values, np.nan)[:n_steps]
+    curve[: len(values)] = values[:n_steps]
     known = curve[~np.isnan(curve)]
     if len(known):
         curve[length : horizon if horizon > 1 else n_steps] = known[-1]

@@ -16,7 +16,8 @@ name that contains an operator goes in backticks, as in pandas' `eval`.
 `min` and `max` are arithmetic if they have several arguments. With one, they belong to an operand.
 
 Whole numbers stay whole, so that a result can be a count. No number grows without bound: a result beyond
-`MAX_WHOLE` becomes a float, and one beyond the floats is `Undefined`, as is a division by zero.
+`MAX_WHOLE` becomes a float, and one beyond the floats is `Undefined`, as is a division by zero. An
+infinite operand stays infinite when it is rounded, so that its run keeps its rank in a median.
 """
 
 from __future__ import annotations
@@ -52,9 +53,21 @@ def _power(base: Number, exponent: Number) -> Number:
     return base**exponent if is_whole and abs(size) < MAX_WHOLE else size
 
 
+def _floor(value: Number) -> Number:
+    return value if math.isinf(value) else math.floor(value)
+
+
+def _ceil(value: Number) -> Number:
+    return -_floor(-value)
+
+
+def _floor_divide(dividend: Number, divisor: Number) -> Number:
+    return dividend / divisor if math.isinf(dividend) else dividend // divisor
+
+
 def _round(value: Number, digits: Number | None = None) -> Number:
     if digits is None:
-        return round(value)
+        return value if math.isinf(value) else round(value)
     if digits != int(digits) or abs(digits) > 400:
         raise ValueError("math domain error")
     return round(value, int(digits))
@@ -62,9 +75,9 @@ def _round(value: Number, digits: Number | None = None) -> Number:
 
 FUNCTIONS: dict[str, tuple[Callable[..., Number], int, int]] = {
     "abs": (abs, 1, 1),
-    "ceil": (math.ceil, 1, 1),
+    "ceil": (_ceil, 1, 1),
     "exp": (math.exp, 1, 1),
-    "floor": (math.floor, 1, 1),
+    "floor": (_floor, 1, 1),
     "log": (math.log, 1, 2),
     "log10": (math.log10, 1, 1),
     "max": (max, 2, MAX_CHARACTERS),
@@ -82,7 +95,7 @@ COMPARISONS = {
     "!=": operator.ne,
 }
 SUMS = {"+": operator.add, "-": operator.sub}
-PRODUCTS = {"*": operator.mul, "/": operator.truediv, "//": operator.floordiv, "%": operator.mod}
+PRODUCTS = {"*": operator.mul, "/": operator.truediv, "//": _floor_divide, "%": operator.mod}
 POWERS = ("**", "^")
 
 

@@ -178,7 +178,7 @@ class Expression:
                 found = float(OF_VALUES[self.function](series))
             elif self.function == "median" or self.function[0] == "p":
                 level = 50 if self.function == "median" else float(self.function[1:])
-                found = float(np.percentile(np.repeat(series, counts.astype(int)), level))
+                found = _percentile(np.repeat(series, counts.astype(int)), level)
             elif self.function == "std":
                 found = _standard_deviation(series, counts)
             else:
@@ -187,6 +187,21 @@ class Expression:
                 if not math.isfinite(found):  # the sum may overflow where the mean does not
                     found = float(np.sum(series / divisor * counts))
         return None if math.isnan(found) else found
+
+
+def _percentile(series: Floats, level: float) -> float:
+    """Return a percentile as NumPy does, which however gives NaN beside an infinite value.
+
+    >>> [_percentile(np.array([2.0, 40.0, np.inf]), level) for level in (25, 50, 75)]
+    [21.0, 40.0, inf]
+    """
+    with np.errstate(all="ignore"):
+        found = float(np.percentile(series, level))
+    if not math.isnan(found):
+        return found
+    below = float(np.percentile(series, level, method="lower"))
+    above = float(np.percentile(series, level, method="higher"))
+    return below if below == above else below + above
 
 
 def _standard_deviation(series: Floats, counts: Floats) -> float:

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 import altair as alt
-import numpy as np
 import pandas as pd
 import pyarrow as pa
 
+from quorumlab.sim_core.analysis.estimates import percentiles_of
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import RunTables
 from quorumlab.sim_core.analysis.table_metrics import groups_in, is_number, last_rows
@@ -82,10 +82,10 @@ def _distributions(
 ) -> alt.TopLevelMixin | None:
     rows = [
         {"variable": name, "label": label, "colour": colours[label]}
-        | dict(zip(LEVELS, np.percentile(values, list(LEVELS.values())), strict=True))
+        | dict(zip(LEVELS, drawable(percentiles_of(values, [*LEVELS.values()])[:, 0]), strict=True))
         for name in names
         for label, agents in points.items()
-        if len(values := pd.Series(drawable(agents[name].to_pandas().astype(float))).dropna())
+        if len(values := agents.select([name]).to_pandas().astype(float).dropna().to_numpy())
     ]
     if not rows:
         return None

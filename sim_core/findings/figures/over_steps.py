@@ -362,6 +362,8 @@ class TimeCourses:
         runs = self._runs
         if not runs.times.are_samples:
             yield "each value lasts until the next event, or until the curve ends"
+        if runs.has_stopped_runs:
+            yield CARRIED
         if runs.is_cut:
             yield "a curve covers only the times that all its runs have reached"
         if runs.n_with_events < len(self._records):

@@ -3,11 +3,14 @@
 import math
 
 import numpy as np
+import pyarrow as pa
 import pytest
 
 import quorumlab
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.charts.agents import _distributions
+from quorumlab.sim_core.findings.charts.theme import Colours
 from tests.support.commands.projects import shared_project
 
 INF = math.inf
@@ -34,6 +37,18 @@ MODELS = """
             t.append(t[-1] + h)
             x.append(x[-1] * (1 - h + h * h / 2))
         return {"t": t, "x": x}
+
+
+    class Fire:
+        def __init__(self, seed=0):
+            self.end, self.time, self.running = 2 + seed, 0, True
+
+        def step(self):
+            self.time += 1
+            self.running = self.time < self.end
+
+        def metrics(self):
+            return {"time": self.time, "burnt": 2 * self.time}
 
 
     def births(seed=0):
@@ -102,6 +117,28 @@ def test_statistics_keep_infinite_runs():
     course = {"x": "step", "y": "guess", "color": "crews", "where": {"crews": [1, 2]}}
     assert table_of(done, **course)["value"].tolist() == [4, 5, INF, 4, 5, 8]
     assert table_of(done, **course, estimator="median")["value"].tolist() == [4, 5, 40, 4, 5, 8]
+
+
+def test_formulas_and_bands_keep_infinite_runs():
+    done = run("repair", range(7), crews=[1, 2, 3, 4])
+    # With one crew, the medians of `guess` are 2, 3, 4, 5, 6, 7 and 8.
+    for y, median in {"ceil(days / 7)": 6, "days // 7": 5, "median(guess)": 5}.items():
+        row = table_of(done, x="crews", y=y, estimator="median").iloc[0]
+        assert (row["value"], row["runs"]) == (median, 7)
+    assert done.bands("guess").query("step == 2")["p50"].tolist() == [40, 8, 3, INF]
+
+
+def test_agents_with_infinite_values_count_in_their_chart():
+    agents = {"a": pa.table({"days": [2, 3, 4, 40, INF, INF, INF, None]})}
+    (row,) = _distributions(agents, ["days"], Colours(["a"]), "").data.to_dict("records")
+    assert (row["low"], row["median"], math.isnan(row["high"])) == (3.5, 40, True)
+
+
+def test_caption_over_a_clock_says_that_stopped_runs_keep_their_value():
+    for seeds, burnt in (((0, 2), [2, 4, 5, 6]), ((2,), [2, 4, 6, 8])):
+        (table,) = run("Fire", seeds)._tables(Figure(x="time", y="burnt"))
+        assert table.rows["value"].tolist() == burnt
+        assert any("keep their final value" in note for note in table.notes) == (len(seeds) > 1)
 
 
 def test_solver_is_drawn_at_its_own_times():

@@ -24,3 +24,9 @@ def test_long_formula_is_refused(text, words):
 def test_overflow_has_no_value(text, value, words):
     with pytest.raises(Undefined, match=words):
         parse_formula(text).evaluate(lambda _: value)
+
+
+@pytest.mark.parametrize("text", ["round(a)", "round(a, 1)", "ceil(a / 7)", "floor(a)", "a // 7"])
+@pytest.mark.parametrize("value", [math.inf, -math.inf])
+def test_rounding_keeps_an_infinite_value(text, value):
+    assert parse_formula(text).evaluate(lambda _: value) == value
