@@ -16,12 +16,26 @@ FILES = {
 
             def metrics(self):
                 return {"income": self.income}
+
+
+        class Untold(Market):
+            def __init__(self):
+                super().__init__()
+    """,
+    "policy.py": """
+        def levy(model, level):
+            model.tax = level
+
+
+        def gift(model, level):
+            model.income += level
     """,
     "plain.py": "def revenue(model, tax): return tax * model.income",
     "default.py": "def revenue(model, tax=0.1, digits=6): return round(tax * model.income, digits)",
     "reads.py": "def revenue(model): return model.tax * model.income",
 }
 QUICK = "executor=inline", "tracking=off", "validation=off", "output.plots=false"
+USUAL = {"model": "market.py:Market", "steps": 10, "replicates": 1, "quiet": True}
 TAXES = [0.2, 0.4]
 REVENUES = pytest.approx([0.2 * 80, 0.4 * 60])
 
@@ -32,8 +46,7 @@ def revenues(tmp_path, monkeypatch):
     write(FILES)
 
     def revenues(file, **arguments):
-        usual = {"model": "market.py:Market", "steps": 10, "replicates": 1, "quiet": True}
-        done = run(*QUICK, f"collect.reporters={file}", **usual, **arguments)
+        done = run(*QUICK, f"collect.reporters={file}", **USUAL | arguments)
         assert not done.warnings
         return done.means["revenue"].tolist()
 
@@ -50,3 +63,16 @@ def test_parameter_that_an_intervention_sets_is_refused(revenues):
         with pytest.raises(UserError, match=r"asks for the parameter tax.*model\.tax"):
             revenues(file, intervention=change)
     assert revenues("reads.py", intervention=change) == REVENUES
+    with pytest.raises(UserError, match="asks for the parameter tax"):
+        revenues("default.py", intervention=change, model="market.py:Untold")
+
+
+def test_run_fails_if_the_function_of_an_intervention_sets_the_parameter(revenues):
+    change = {"step": 5, "apply": "policy.py:levy", "level": TAXES}
+    failed = run(*QUICK, "collect.reporters=plain.py", **USUAL, intervention=change)
+    assert (
+        failed.runs["error"].str.contains(r"the parameter tax.*model\.tax").tolist() == [True] * 2
+    )
+    assert revenues("reads.py", intervention=change) == REVENUES
+    harmless = change | {"apply": "policy.py:gift", "step": 9, "level": 1}
+    assert revenues("plain.py", intervention=harmless) == pytest.approx([0.1 * 90])

@@ -74,7 +74,7 @@ def _remember_overrides():
 
     def parse_once(self, text, rule):
         if (text, rule) not in parsed:
-            parsed[text, rule] = pickle.dumps(parse(self, text, rule))
+            parsed[text, rule] = pickle.dumps(parse(self, str(text), rule))  # not a subclass
         return pickle.loads(parsed[text, rule])
 
     OverridesParser.parse_rule = parse_once

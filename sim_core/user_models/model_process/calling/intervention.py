@@ -76,6 +76,7 @@ class Intervention(NamedTuple):
 
         Raises:
             NoSuchAttribute: Python would add it, and the model would never read it.
+            BadReporter: the function has changed a parameter that a reporter asks for.
         """
         for collector in stepper.collectors:
             # Take the notes now, while the agents are still as they were collected.
@@ -83,7 +84,8 @@ class Intervention(NamedTuple):
             # After the change, what the model collects may differ from the end of the last step.
             collector.current = None
         if self.apply is not None:
-            function_in(self.apply, self.folder)(stepper.model, **self.values)
+            with stepper.reporters.guarding(stepper.model):
+                function_in(self.apply, self.folder)(stepper.model, **self.values)
             stepper.changed = [APPLY]
         else:
             stepper.changed = []

@@ -18,7 +18,8 @@ script get its module. What a reporter returns goes through `Report.flatten`, li
 
 Each further argument gets the run's parameter of that name, as in `def theory(result, load)`. A default
 counts only if the model has no such parameter. If the run's intervention sets that name too, the
-reporter is refused, since the parameter would be the value from before the change.
+reporter is refused, since the parameter would be the value from before the change. What an
+intervention's function sets is known only when it is called, so the run then fails (`guarding`).
 
 Reporters take the place of the two sources that are only a last resort: unnamed
 attributes, and printed text. Otherwise `def served(model): return model.served` would clash with the guess.
@@ -35,14 +36,20 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
+from enum import Enum
+from itertools import islice
+from numbers import Real
 from typing import Any
 
 from ..protocol import REPORTERS_KEY, Unusable, Values, format_error
+from ..reading.attributes import optional
 from ..reading.kept_tables import keep, tables_in
 from ..reading.report import Report, listed
 from .named_modules import module_in
 
 Functions = dict[str, Callable[..., Any]]
+PLAIN = (Real, str, Enum, type(None))
 
 
 class BadReporter(Unusable):
@@ -102,6 +109,16 @@ def _attributes_in(changed: Values) -> Iterator[str]:
             yield from _attributes_in(value)
 
 
+def _n_copies(model: Any, name: str, value: Any) -> int:
+    """Count where a model, its direct parts and its first agent store a plain value under this name."""
+    agents = optional(model, "agents", ())
+    first_agent = islice(agents, 1) if hasattr(agents, "__len__") else ()
+    holders = [model, *getattr(model, "__dict__", {}).values(), *first_agent]
+    stores = [x if isinstance(x, dict) else getattr(x, "__dict__", {}) for x in holders]
+    found = [store[key] for store in stores for key in (name, f"_{name}") if key in store]
+    return sum(isinstance(each, PLAIN) and each == value for each in found)
+
+
 class Reporters:
     """The reporters of one run, and what they have returned last. Without functions, it is false."""
 
@@ -152,19 +169,33 @@ class Reporters:
         return reporters
 
     def expect_unchanged(self, changed: Values) -> None:
-        """Check that no reporter asks for a parameter that is among an intervention's values.
+        """Check that no argument of a reporter, even with a default, is among an intervention's values.
 
         Raises:
             BadReporter: one does.
         """
         names = set(_attributes_in(changed))
         for name, function in self.functions.items():
-            for asked in parameters_asked_by(function, self._known):
+            for asked in parameters_asked_by(function, inspect.signature(function).parameters):
                 if asked.lstrip("_") in names:
                     raise BadReporter(
                         f"{self.place_of(name)} asks for the parameter {asked}, but the intervention "
                         f"changes {asked}. Read it from the model instead, as in model.{asked}"
                     )
+
+    @contextmanager
+    def guarding(self, model: Any) -> Iterator[None]:
+        """Check that a block leaves the model's copies of the parameters that the reporters ask for.
+
+        Raises:
+            BadReporter: the model had a parameter's value under its name, and now has another.
+        """
+        plain = {name: x for name, x in self.parameters.items() if isinstance(x, PLAIN)}
+        before = {name: _n_copies(model, name, value) for name, value in plain.items()}
+        yield
+        self.expect_unchanged(
+            {name: x for name, x in plain.items() if _n_copies(model, name, x) < before[name]}
+        )
 
     def take_parameters(self, value_of: Callable[[str], Any]) -> None:
         """Look up the parameters that the reporters ask for, once the run has started."""
