@@ -4,12 +4,18 @@ A study's files must not depend on whose computer draws them, so they ignore the
 in the home folder. A figure that a script requests also uses the settings that the script has
 changed, such as a seaborn theme. The settings hold only inside a `with` block, so the caller's
 `rcParams` stay as they are.
+
+Matplotlib does not record which settings a script has assigned. But `font.size = 10` stores another
+object than the default does, although both are equal. Only a switch or a small whole number that is set
+to its default leaves no trace. A figure function has no such limit: it starts in this style, so all of
+its `rcParams` count.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Any
 
@@ -54,13 +60,14 @@ FOR_PAPER: dict[str, Any] = {
     "svg.hashsalt": "quorumlab",  # or the IDs in a file are random
 }
 OF_THE_PROCESS = ("backend", "backend_fallback", "interactive")
+_is_in_use = ContextVar("is_in_use", default=False)
 
 
 @contextmanager
 def paper_style(project: Path, *, keeps_changes: bool = False) -> Iterator[bool]:
     """Use the settings of a project, and yield whether a figure size has been chosen.
 
-    With `keeps_changes`, the settings that differ from Matplotlib's defaults are kept.
+    With `keeps_changes`, the settings that the caller has assigned are kept.
 
     Raises:
         UserError: The project's file cannot be read.
@@ -69,14 +76,23 @@ def paper_style(project: Path, *, keeps_changes: bool = False) -> Iterator[bool]
     names = [name for name in mpl.rcParamsDefault if name not in OF_THE_PROCESS]
     defaults = {name: mpl.rcParamsDefault[name] for name in names}
     changes = {
-        name: mpl.rcParams[name] for name in names if _differs(mpl.rcParams[name], defaults[name])
+        name: mpl.rcParams[name]
+        for name in names
+        if _is_in_use.get() or _is_assigned(mpl.rcParams[name], defaults[name])
     }
-    with mpl.rc_context(defaults | FOR_PAPER | of_project | (changes if keeps_changes else {})):
-        yield SIZE in of_project or list(mpl.rcParams["figure.figsize"]) != COLUMN
+    token = _is_in_use.set(True)
+    try:
+        with mpl.rc_context(defaults | FOR_PAPER | of_project | (changes if keeps_changes else {})):
+            yield SIZE in of_project or list(mpl.rcParams["figure.figsize"]) != COLUMN
+    finally:
+        _is_in_use.reset(token)
 
 
-def _differs(value: object, default: object) -> bool:
-    return value is not default and repr(value) != repr(default)  # a value may hold arrays
+def _is_assigned(value: object, default: object) -> bool:
+    """Compare objects, and not values. Restoring saved settings copies a list, but not its items."""
+    if isinstance(value, list) and isinstance(default, list):
+        return len(value) != len(default) or any(map(_is_assigned, value, default))
+    return value is not default
 
 
 def _of_project(file: Path) -> dict[Any, Any]:

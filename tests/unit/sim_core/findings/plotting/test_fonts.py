@@ -98,6 +98,39 @@ def test_callers_cycle_of_colour_arrays_is_kept(tmp_path):
         assert np.array_equal(mpl.rcParams["axes.prop_cycle"].by_key()["color"], greys)
 
 
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("font.size", 10),
+        ("figure.figsize", [6.4, 4.8]),
+        ("lines.linewidth", 1.5),
+        ("legend.fontsize", "medium"),
+        ("savefig.dpi", "figure"),
+        (
+            "axes.prop_cycle",
+            mpl.cycler(color=list(mpl.rcParamsDefault["axes.prop_cycle"].by_key()["color"])),
+        ),
+    ],
+)
+def test_callers_setting_is_kept_although_it_is_the_default(tmp_path, name, value):
+    assert value == mpl.rcParamsDefault[name]
+    with paper_style(tmp_path, keeps_changes=True):
+        assert mpl.rcParams[name] != value
+    with mpl.rc_context({name: value}), paper_style(tmp_path, keeps_changes=True):
+        assert (mpl.rcParams[name], mpl.rcParams["axes.linewidth"]) == (value, 0.6)
+
+
+def test_figure_function_can_undo_a_switch_and_a_setting_of_the_project(tmp_path):
+    (tmp_path / "matplotlibrc").write_text("axes.grid: True")
+    with paper_style(tmp_path):
+        mpl.rcParams.update({"axes.spines.top": True, "axes.grid": False})
+        with paper_style(tmp_path, keeps_changes=True):
+            found = [
+                mpl.rcParams[f"axes.{name}"] for name in ("spines.top", "grid", "spines.right")
+            ]
+    assert found == [True, False, False]
+
+
 def test_settings_in_utf_16_are_named(tmp_path):
     (tmp_path / "matplotlibrc").write_text("font.size: 9", "utf-16")
     with pytest.raises(UserError, match="Save it as UTF-8"), paper_style(tmp_path):
