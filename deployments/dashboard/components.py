@@ -190,8 +190,11 @@ def show_unknown(name: str) -> None:
     st.warning(f"This workspace has no experiment {for_markdown(name)}. Choose another one.")
 
 
-def choose_run(name: str) -> Any:
-    """Show the run selector and return its `run_table` row, or None if no run has started."""
+def choose_run(name: str, *, default: str | None = None) -> Any:
+    """Show the run selector and return its `run_table` row, or None if no run has started.
+
+    `default` is the key of the run to begin with.
+    """
     table = query(run_table, name)
     if table is None:
         return None
@@ -201,7 +204,9 @@ def choose_run(name: str) -> Any:
         return None
     caption = begun["point"] + ", replicate " + begun["replicate"].astype(str)
     caption += " (" + begun.index.str[:12] + ", " + begun["state"] + ")"
-    chosen = st.selectbox("Run", begun.index, format_func=caption.to_dict().__getitem__, key="run")
+    keys = list(begun.index)
+    place = keys.index(default) if default in keys else 0
+    chosen = st.selectbox("Run", keys, place, format_func=caption.to_dict().__getitem__, key="run")
     return begun.loc[chosen].to_dict()  # SQLite would treat NumPy numbers as bytes
 
 

@@ -10,14 +10,20 @@ from typing import Any
 
 import pandas as pd
 import streamlit as st
+from sqlalchemy import select
 
 from quorumlab.dashboard import components as ui
 from quorumlab.dashboard import network_story as words
 from quorumlab.dashboard.network_charts import draw_nodes, draw_timeline
 from quorumlab.dashboard.network_replay import Replay, Snapshot, recorded_digests, replay_of
 from quorumlab.dashboard.page_ledger import proposals
-from quorumlab.dashboard.queries import models_by_experiment, open_ledger
+from quorumlab.dashboard.queries import USES, models_by_experiment, open_ledger
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.consensus import Outcome
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.experiments import LINKED_RUNS
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import RUNS
 from quorumlab.sim_core.text.escaping import for_markdown
 
 DELAYS = (0.2, 0.5, 1.0, 2.0, 5.0)
@@ -44,7 +50,7 @@ def show() -> None:
         models = ui.query(models_by_experiment) if ui.workspace().has_ledger else None
         networks = (name for name, model in (models or {}).items() if model == "network")
         name = ui.choose_experiment(default=next(networks, None))
-        run = ui.choose_run(name) if name else None
+        run = ui.choose_run(name, default=ui.query(first_misled_run, name)) if name else None
     if name is None or run is None:
         return
     if run["model"] != "network":
@@ -89,6 +95,29 @@ def show() -> None:
     st.session_state.setdefault(_step_key(run["run"], number), end)
     show_step = st.fragment(_show_step, run_every=delay if is_playing else None)
     show_step(replay, name, run["run"], last, number)
+
+
+def first_misled_run(ledger: Ledger, name: str) -> str | None:
+    """Return the key of an experiment's first run in which the nodes confirmed a false signature."""
+    made = ENTRY_TABLES["proposal"].c
+    decided = ENTRY_TABLES["decision"].c
+    confirmed = select(decided.proposal).where(
+        decided.run == RUNS.c.id,
+        decided.step < USES.steps_done,
+        decided.outcome == Outcome.CONFIRMED.value,
+        made.run == decided.run,
+        made.proposal == decided.proposal,
+        made.is_true == 0,
+    )
+    wanted = (
+        select(RUNS.c.run_key)
+        .select_from(LINKED_RUNS)
+        .where(USES.experiment == name, confirmed.exists())
+        .order_by(USES.point, USES.replicate)
+    )
+    with ledger.reading() as connection:
+        key: str | None = connection.scalar(wanted.limit(1))
+    return key
 
 
 @st.cache_resource(show_spinner=False, ttl=3600, max_entries=8)

@@ -75,6 +75,19 @@ def test_page_opens_on_a_false_signature_and_says_how_it_passed(told, show):
     assert not page.error
 
 
+def test_page_opens_on_the_first_run_that_has_confirmed_a_false_signature(tmp_path, show):
+    workspace = tmp_path / "workspace"
+    run_inline(workspace, *RUN.split(), "+points={few:['adversary.share=0'],many:[]}")
+    misled = rows(
+        workspace,
+        "SELECT DISTINCT run_key FROM run JOIN decision ON run = id JOIN proposal USING (run, proposal) "
+        "WHERE outcome = 1 AND NOT is_true",
+    )
+    with open_ledger(workspace) as ledger:
+        assert misled == [(run_table(ledger, "told")["run"][1],)]
+    assert [(show("network", workspace).selectbox(key="run").value,)] == misled
+
+
 def test_story_has_the_nodes_as_they_were_when_the_signature_was_proposed(tmp_path):
     late = "simulation.nodes=20 simulation.steps=25 adversary=sybil adversary.share=0.2 adversary.join_step=17"
     workspace = tmp_path / "workspace"
