@@ -17,6 +17,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, PluginError
+from quorumlab.sim_core.ledger.earlier.labels import todays_label
 from quorumlab.sim_core.ledger.earlier.settings import FIRST_MODEL, upgrade_settings
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.meanings import from_json
@@ -100,6 +101,10 @@ def checked_experiment(row: Mapping[str, Any]) -> Experiment:
     points = [
         point | {"settings": upgrade_settings(point["settings"], model)} for point in row["points"]
     ]
+    match config.get("comparison"):
+        case {"baseline": str(baseline)} as comparison:
+            label = todays_label(baseline, [point["label"] for point in points])
+            config["comparison"] = {**comparison, "baseline": label}
     return Experiment(**{**row, "config": config, "points": points})
 
 
