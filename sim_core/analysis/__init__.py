@@ -41,6 +41,7 @@ Where other questions are decided
 - Which points a design samples: `designs`. Which points still get replicates: `selection`.
 - Whether a constant is exact or only lacks a seed: `chance`.
 - Whether an intervention has worked: `interventions`.
+- How a run ranks if its event never came: `unreached`.
 - Curves over the steps: `curves` for means, and `bands` for percentiles and differences.
 - The tables that users get: `frames`, `plain_tables`, `batch_rows`, `run_tables` and `steps_file`.
 """

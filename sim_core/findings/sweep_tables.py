@@ -112,7 +112,8 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
         if len(shown) <= MAX_WITH_MARGINS:
             columns += _beside(response, labels, means, intervals)
         # Bars have no axis, so they start at 0. They are for the first outcome alone.
-        if response is shown[0] and len(shown) <= MAX_WITH_MARGINS and np.nanmin(means) >= 0:
+        least = min((mean for mean in means if not math.isnan(mean)), default=-math.inf)
+        if response is shown[0] and len(shown) <= MAX_WITH_MARGINS and least >= 0:
             columns.append(("", [_bar(mean, np.nanmax(means)) for mean in means]))
     heads, cells = zip(*columns, strict=True)
     rows = [

@@ -64,6 +64,7 @@ from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.run_warnings import run_warnings
 from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, percentile_of
+from quorumlab.sim_core.analysis.unreached import with_unreached_as_infinite
 from quorumlab.sim_core.metrics.meanings import Direction, directed
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -283,7 +284,8 @@ def _percentiles(
         for run in reversed(runs)
     }
     for column in (column for column in columns if not column.is_binary):
-        units = per_measurement(list(first_runs.values()), column.metric)
+        ranked = with_unreached_as_infinite(list(first_runs.values()), [column.metric])
+        units = per_measurement(ranked, column.metric)
         for label, point_runs in values_by_point(units, list(column.points), column.metric).items():
             values = point_runs.array[~np.isnan(point_runs.array)]  # an infinite value has a rank
             for level in question.percentiles if len(values) and not point_runs.n_lost else ():

@@ -11,6 +11,7 @@ from quorumlab.sim_core.analysis.curves import series_behind
 from quorumlab.sim_core.analysis.estimates import Estimate
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.run_formulas import is_numeric_setting
+from quorumlab.sim_core.analysis.unreached import with_unreached_as_infinite
 from quorumlab.sim_core.config.figures import STEP, Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.figures import distributions, values
@@ -131,6 +132,8 @@ def _of_final_values(figure: Figure, source: Source) -> FigureTable:
         run.metrics.get(name) is not None for run in runs if run.label in labels for name in results
     ):
         raise UserError(f"no run of these points has a value of {title}")
+    if figure.kind in ("box", "ecdf") or figure.estimator == "median":
+        runs = with_unreached_as_infinite(runs, [*across, *results])
     notes = tuple(
         values.what_it_is(name, runs, source.is_last_value) for name in (*across, *results)
     )

@@ -64,9 +64,10 @@ def project(tmp_path_factory):
         yield folder
 
 
-def run(function, seeds, **parameters):
+def run(function, seeds, *overrides, **parameters):
     return quorumlab.run(
         *QUICK,
+        *overrides,
         f"experiment.seeds={list(seeds)}",
         model=f"models.py:{function}",
         parameters=parameters,
@@ -126,6 +127,23 @@ def test_formulas_and_bands_keep_infinite_runs():
         row = table_of(done, x="crews", y=y, estimator="median").iloc[0]
         assert (row["value"], row["runs"]) == (median, 7)
     assert done.bands("guess").query("step == 2")["p50"].tolist() == [40, 8, 3, INF]
+
+
+def test_run_without_the_event_ranks_after_all_others():
+    outcomes = ("+outcomes.day='first(burnt>5) + 1'", "+outcomes.weeks='day / 7'")
+    # `burnt` passes 5 at step 2, which the fire of seed 0 does not reach.
+    done = run("Fire", range(3), *outcomes)
+    for y, value in {"first(burnt>5)": 2, "day": 3, "weeks": 3 / 7, "2 * day": 6}.items():
+        curve = table_of(done, y=y, kind="ecdf")
+        assert (curve["value"].max(), curve["share"].max()) == (value, 2 / 3)
+    # Only the longest fire passes 7.
+    late = {"x": "point", "y": "first(burnt>7)"}
+    assert table_of(done, **late)["value"].tolist() == [3]
+    assert table_of(done, **late, estimator="median")["value"].tolist() == [INF]
+    assert table_of(done, **late, kind="box")["runs"].tolist() == [3]
+    assert done.percentiles(50, 75, metrics=["day"])["value"].tolist() == [3, INF]
+    for y, n_runs in {"last(burnt>5)": 2, "9 - day": 2, "day - first(burnt>3)": 3}.items():
+        assert table_of(done, y=y, kind="ecdf")["runs"].max() == n_runs
 
 
 def test_agents_with_infinite_values_count_in_their_chart():
