@@ -15,14 +15,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.analysis.designs import shared_seed_doubt
 from quorumlab.sim_core.analysis.measurements import resources_behind
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
+from quorumlab.sim_core.analysis.named_outcomes import with_named_outcomes
 from quorumlab.sim_core.analysis.records import PointOrigin, RunRecord
 from quorumlab.sim_core.analysis.run_formulas import arithmetic_in
+from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 from quorumlab.sim_core.analysis.state_counts import with_all_states
 from quorumlab.sim_core.analysis.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.config.design import ComparisonConfig
@@ -33,6 +35,9 @@ from quorumlab.sim_core.config.outcomes import definitions_in
 from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubt
 from quorumlab.sim_core.ledger.earlier.releases import EARLIER_RELEASE, is_before_0_8
+from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, directed, from_json
@@ -45,10 +50,6 @@ from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.text.doubts import Doubt
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.ledger.store import Ledger
-    from quorumlab.sim_core.ledger.tables import Experiment
 
 ROWS_AT_ONCE = 1_000
 INFINITIES = frozenset({math.inf, -math.inf})
@@ -109,10 +110,6 @@ def run_records(
         outcomes: Named outcomes that replace those in the experiment's settings, so that
             experiments can be compared on the same outcomes.
     """
-    # Imported here, because it needs `quorumlab[all]`.
-    from quorumlab.sim_core.analysis.named_outcomes import with_named_outcomes
-    from quorumlab.sim_core.analysis.series import with_courses, with_expressions
-
     experiment = ledger.experiment(name)
     rows = ledger.runs_of(name, replicates=replicates) if rows is None else list(rows)
     if experiment is None or not rows:
@@ -311,9 +308,6 @@ def _settings_of(experiment: Experiment, point: int) -> dict[str, Any]:
 
 def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
     """Return the units in which experiments are compared. Those of the first one are preferred."""
-    # Imported here, because it needs `quorumlab[all]`.
-    from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
-
     first = ledger.experiment(names[0])
     rows = list[RunRow]()
     if any(has_run(ledger, name, may_have_detail(UNITS)) for name in names):

@@ -108,10 +108,11 @@ def check_all(folder: Path) -> Iterator[CheckResult]:
 
 def check_libraries() -> CheckResult:
     """Compare installed libraries with the requirements."""
-    needed = requires("quorumlab") or []
-    if wrong := unmet(needed):
-        return CheckResult("libraries", "problem", ", ".join(wrong), "pip install 'quorumlab[all]'")
-    return CheckResult("libraries", "ok", f"{len(needed)} requirements are met")
+    if wrong := unmet(requires("quorumlab") or []):
+        return CheckResult(
+            "libraries", "problem", ", ".join(wrong), "Install quorumlab again with pip"
+        )
+    return CheckResult("libraries", "ok", "the requirements are met")
 
 
 def check_work() -> Iterator[CheckResult]:
@@ -183,14 +184,14 @@ def check_shared_ray(folder: Path) -> Iterator[CheckResult]:
 
 
 def unmet(requirements: Sequence[str]) -> list[str]:
-    """Return the requirements that installed libraries do not meet.
+    """Return the requirements that installed libraries do not meet. Extras are not required.
 
-    >>> unmet(["numpy>=1", "no-such-library>=2"])
+    >>> unmet(["numpy>=1", "no-such-library>=2", "nor-this-one; extra == 'all'"])
     ['no-such-library is missing (>=2)']
     """
     problems = []
     for requirement in map(Requirement, requirements):
-        if requirement.marker is not None and not requirement.marker.evaluate({"extra": "all"}):
+        if requirement.marker is not None and not requirement.marker.evaluate({"extra": ""}):
             continue
         try:
             installed = version(requirement.name)

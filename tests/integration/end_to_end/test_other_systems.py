@@ -210,16 +210,6 @@ def test_windows_compares_a_file_and_replaces_its_reports(windows: Python, tmp_p
     assert all("β" in report.read_text("utf-8") for report in reports[1:])
 
 
-def test_report_of_a_table_needs_no_extra(windows, tmp_path):
-    rows = (f"{a},{seed},{10 * a + seed}" for a in range(3) for seed in range(3))
-    (tmp_path / "project/runs.csv").write_text("\n".join(["a,seed,y", *rows]))
-    hidden = ["sqlalchemy", "sqlmodel", "altair", "sklearn", "vl_convert"]
-    start = f"import sys; sys.modules |= dict.fromkeys({hidden}); from quorumlab.flows.cli.main import main; main()"
-    done = windows("-c", start, "compare", "runs.csv", "--point=a", "--html=page.html")
-    assert done.returncode == 0, done.stderr
-    assert "y rises with a (1 to 21)" in (tmp_path / "project/page.html").read_text("utf-8")
-
-
 def test_script_survives_an_encoding_without_bars(windows, tmp_path):
     (tmp_path / "project/m.py").write_text("def f(a=1, seed=0): return {'\\u03b2': a}")
     keys = ["model=external", "program=m.py:f", "parameters.a=1,2,3", "executor=inline", *ALONE]
