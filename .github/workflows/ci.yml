@@ -25,18 +25,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6 # for `make test-old-python`, which the first part runs
-        id: old-python
-        with:
-          python-version: "3.11"
-          update-environment: false
       - uses: ./.github/actions/prepare
         with:
           python: ${{ matrix.python }}
       - run: .ci/run
         env:
           PART: ${{ matrix.part }}
-          OLD_PYTHON: ${{ steps.old-python.outputs.python-path }}
           AUDIT: required
           REQUIRE_DATA: "false" # some samples have no public source
 

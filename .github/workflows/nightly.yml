@@ -20,6 +20,7 @@ jobs:
           - test-nightly PART=2/4
           - test-nightly PART=3/4
           - test-nightly PART=4/4
+          - test-old-python
           - planted-faults
     steps:
       - uses: actions/checkout@v5

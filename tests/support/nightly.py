@@ -5,7 +5,8 @@
     --share COMMIT      of the nightly tests, only the quick ones and a few that this string draws
     --record-durations  update the durations of the tests that pass
 
-A test is nightly if it is in tests/nightly, or has the mark `nightly`.
+A test is nightly if it is in tests/nightly, or has the mark `nightly`. With
+`nightly_except(ID, ...)`, all cases of a parametrized test are nightly but those with these ids.
 
 The long tests take turns, so that a night stays within `NIGHT_SECONDS`. Most of them test a statistical
 claim with fixed seeds, and would lose their power with a smaller sample. So each one keeps its size, and
@@ -33,7 +34,7 @@ NIGHT_SECONDS = 4 * 3_600
 LONG_SECONDS = 45
 NIGHTS = range(1, 8)
 SHARE_SECONDS = 45
-QUICK_SECONDS = 2
+QUICK_SECONDS = 1
 """A nightly test is in every share if it takes at most this long, and so does its file's set-up."""
 
 
@@ -59,7 +60,8 @@ def pytest_configure(config):
 
 
 def pytest_itemcollected(item):
-    if FOLDER in item.path.parents:
+    usual = item.get_closest_marker("nightly_except")
+    if FOLDER in item.path.parents or (usual and item.callspec.id not in usual.args):
         item.add_marker("nightly")
 
 

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 IMPORT_EVERYTHING = """
 import importlib, json, os, pkgutil, random, sys, threading
 import numpy as np
@@ -21,6 +23,7 @@ print(json.dumps([before == after, threading.active_count(), sorted(services)]))
 """
 
 
+@pytest.mark.nightly
 def test_importing_the_model_has_no_effects(tmp_path: Path):
     command = [sys.executable, "-W", "error", "-c", IMPORT_EVERYTHING]
     process = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)

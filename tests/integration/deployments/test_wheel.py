@@ -64,6 +64,7 @@ def contents_of(wheel: Path) -> dict[str, bytes]:
         return {name: archive.read(name) for name in archive.namelist() if "RECORD" not in name}
 
 
+@pytest.mark.nightly
 def test_clone_without_links_builds_the_same_wheel(wheel: Path, without_links: Path) -> None:
     subprocess.run(
         [sys.executable, "-m", "hatchling", "build", "-t", "wheel"], cwd=without_links, check=True
@@ -83,6 +84,7 @@ def test_clone_without_links_builds_the_same_wheel(wheel: Path, without_links: P
             assert built[f"quorumlab/{file.relative_to(ROOT)}"] == file.read_bytes()
 
 
+@pytest.mark.nightly
 def test_clone_without_links_cannot_be_installed_in_place(without_links: Path) -> None:
     build = [
         sys.executable,

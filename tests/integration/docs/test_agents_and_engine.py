@@ -3,6 +3,7 @@
 import re
 
 import pandas as pd
+import pytest
 from scipy import stats
 
 from tests.support.commands.inline import call
@@ -13,6 +14,7 @@ PAGE = ROOT / "docs" / "built-in" / "agents-and-engine.md"
 SERVICES_OFF = "orchestrator=none tracking=off validation=off output.plots=false"
 
 
+@pytest.mark.nightly
 def test_agents_and_engine_agree_as_the_page_says(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write({block.file: block.text for block in blocks_of(PAGE) if block.file})

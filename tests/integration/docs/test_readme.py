@@ -13,6 +13,7 @@ from tests.support.docs.pages import (
 )
 
 
+@pytest.mark.nightly
 def test_commands_of_the_readme_work(program: Program) -> None:
     output = follow_page(program, README)
     assert "speed 1.5 is better" in output

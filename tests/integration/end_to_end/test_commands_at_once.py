@@ -44,6 +44,7 @@ def start(program, name, replicates):
     return program.start("run", "-m", "--model", "m.py:square", sweep, *SETTINGS, *own)
 
 
+@pytest.mark.nightly_except("sqlite")
 def test_each_run_is_simulated_once_unless_its_command_is_killed(program, tmp_path, monkeypatch):
     def starts():
         return Counter(path.name.rpartition("-")[0] for path in (tmp_path / "starts").iterdir())

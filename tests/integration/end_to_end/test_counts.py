@@ -4,6 +4,7 @@ import random
 from pathlib import Path
 
 import pandas as pd
+import pytest
 
 import quorumlab
 
@@ -18,6 +19,7 @@ def run(size=1, seed=0):
 """
 
 
+@pytest.mark.nightly
 def test_imports_and_files_of_hundreds_of_runs(tmp_path, monkeypatch):
     for name in ("imports", "project"):
         (tmp_path / name).mkdir()

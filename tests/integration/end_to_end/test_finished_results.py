@@ -93,6 +93,7 @@ def test_each_experiment_has_its_own_expectations():
     assert stock("strict", 1, same[0], own, "validation.mode=warn").code == 0
 
 
+@pytest.mark.nightly_except("2")
 @pytest.mark.parametrize("every", ["null", "2"])
 def test_failed_extension_is_set_aside(every):
     sweep = ("-m", "parameters.days=8,20", f"checkpoint.every={every}")

@@ -100,6 +100,7 @@ def test_next_command_completes_a_killed_extension_and_removes_its_folders(progr
     assert [path.read_text() for path in FOLDER.rglob(f"{notes.stem}*")] == ["mine"]
 
 
+@pytest.mark.nightly_except("True")
 @pytest.mark.parametrize("is_there", [False, True])
 def test_killed_export_has_no_files_and_can_be_repeated(program, tmp_path, is_there):
     assert call(*sweep(1)).code == 0
@@ -113,6 +114,7 @@ def test_killed_export_has_no_files_and_can_be_repeated(program, tmp_path, is_th
     assert left(tmp_path) == []
 
 
+@pytest.mark.nightly
 def test_clean_removes_what_kills_have_left_on_any_host(program, tmp_path):
     kill(program, "write.exchange:1", *sweep(1))
     kill(program, "write.file:2", "resume", "e")

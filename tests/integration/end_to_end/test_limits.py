@@ -135,8 +135,10 @@ def expect_refusal(done: Done, *words: str) -> None:
     assert [word for word in words if word not in done.err] == [], done.err
 
 
-@pytest.mark.parametrize("name", READERS)
-@pytest.mark.parametrize("kind", YAML)
+@pytest.mark.parametrize(
+    ("kind", "name"),
+    [*zip(YAML, READERS, strict=True), *(("aliases", name) for name in [*READERS][1:])],
+)
 def test_yaml_is_refused_by_file_and_line(
     capped: Call, tmp_path: Path, name: str, kind: str
 ) -> None:
@@ -147,12 +149,14 @@ def test_yaml_is_refused_by_file_and_line(
     expect_refusal(capped(*RUN, *READERS[name]), name, reason)
 
 
+@pytest.mark.nightly_except("range", "design", "flows")
 @pytest.mark.parametrize("kind", OVERRIDES)
 def test_overrides_that_ask_for_too_much_are_refused(capped: Call, kind: str) -> None:
     overrides, reason = OVERRIDES[kind]
     expect_refusal(capped(*RUN, "-m", *overrides), reason)
 
 
+@pytest.mark.nightly_except("nested")
 @pytest.mark.parametrize("kind", TABLES)
 def test_small_file_of_a_huge_table_is_refused(capped: Call, tmp_path: Path, kind: str) -> None:
     content, reason = TABLES[kind]
@@ -160,6 +164,7 @@ def test_small_file_of_a_huge_table_is_refused(capped: Call, tmp_path: Path, kin
     expect_refusal(capped("compare", "results.csv"), "results.csv", reason)
 
 
+@pytest.mark.nightly
 def test_records_with_names_of_their_own_are_dropped(capped: Call, tmp_path: Path) -> None:
     result = "{'wait': 2.5, 'events': [{f'agent {n}': n} for n in range(100_000)]}"
     (tmp_path / "m.py").write_text(f"def log(seed):\n    return {result}\n")
@@ -168,6 +173,7 @@ def test_records_with_names_of_their_own_are_dropped(capped: Call, tmp_path: Pat
     assert "too many: events" in " ".join((done.out + done.err).split())
 
 
+@pytest.mark.nightly
 def test_error_of_a_model_that_prints_400_mb_is_shown(capped: Call, tmp_path: Path) -> None:
     (tmp_path / "m.py").write_text(LOUD)
     done = capped(*RUN, "--model", "m.py:loud")
@@ -175,6 +181,7 @@ def test_error_of_a_model_that_prints_400_mb_is_shown(capped: Call, tmp_path: Pa
     assert "ValueError: too loud" in done.err
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "noise",
     ["head -c 300000000 /dev/zero", """yes '{{"broken" line' | head -n 150000"""],

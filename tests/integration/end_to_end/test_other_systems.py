@@ -167,6 +167,7 @@ def test_macos_imports_a_mesa_model_again_for_each_run(sweep_of, tmp_path):
     assert [(run["place"], run["made"], run["start"]) for run in runs] == expected
 
 
+@pytest.mark.nightly
 def test_macos_runs_a_model_whose_import_locks_a_file(sweep_of, tmp_path):
     (tmp_path / "project/model.py").write_text(
         f"import fcntl\nLOCK = open({str(tmp_path / 'lock')!r}, 'w')\n"
@@ -185,6 +186,7 @@ def test_macos_runs_the_built_in_model(macos: Python, tmp_path: Path) -> None:
     assert [run["state"] for run in runs_of(tmp_path / "project")] == ["finished"]
 
 
+@pytest.mark.nightly_except("--help-compare")
 @pytest.mark.parametrize(
     ("argv", "expected"),
     [("--help", "compare"), ("--version", "quorumlab"), ("run --help", "--multirun")],
@@ -195,6 +197,7 @@ def test_windows_shows_help_and_version(windows: Python, argv: str, expected: st
     assert expected in done.stdout
 
 
+@pytest.mark.nightly
 def test_windows_compares_a_file_and_replaces_its_reports(windows: Python, tmp_path: Path) -> None:
     project = tmp_path / "project"
     rows = ["kind,β", "a,1", "a,2", "a,1", "b,8", "b,9", "b,8"]
@@ -210,6 +213,7 @@ def test_windows_compares_a_file_and_replaces_its_reports(windows: Python, tmp_p
     assert all("β" in report.read_text("utf-8") for report in reports[1:])
 
 
+@pytest.mark.nightly
 def test_script_survives_an_encoding_without_bars(windows, tmp_path):
     (tmp_path / "project/m.py").write_text("def f(a=1, seed=0): return {'\\u03b2': a}")
     keys = ["model=external", "program=m.py:f", "parameters.a=1,2,3", "executor=inline", *ALONE]

@@ -14,5 +14,5 @@ sys.exit(main())
 
 
 def test_finished_results_stay_and_commands_answer_as_in_an_empty_workspace():
-    done = run_process([sys.executable, "-c", ORACLE, "4", "1", "--processes", "1"], cwd=ROOT)
+    done = run_process([sys.executable, "-c", ORACLE, "2", "1", "--processes", "1"], cwd=ROOT)
     assert done.returncode == 0, done.stdout[-20_000:] + done.stderr

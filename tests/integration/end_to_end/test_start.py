@@ -86,10 +86,12 @@ def forked(tmp_path_factory):
     return sweep(tmp_path_factory.mktemp("forked"), may_fork=True)
 
 
+@pytest.mark.nightly
 def test_command_plans_once_and_forks_before_it_has_anything_to_inherit(forked):
     assert forked[1] == ["fork 1 0 False False"] * 2 + ["plan", "imports"]
 
 
+@pytest.mark.nightly
 def test_library_is_imported_for_all_workers_and_for_the_independent_check(forked):
     assert forked[2] == 2
 
@@ -101,6 +103,7 @@ def published(program):
         return sorted(database.execute(query)), states
 
 
+@pytest.mark.nightly
 def test_results_and_files_are_the_same_without_forks(forked, tmp_path):
     program, noted, n_imports = sweep(tmp_path, may_fork=False)
     assert noted == ["plan", "imports great_expectations mlflow vl_convert"]
@@ -124,6 +127,7 @@ def test_results_and_files_are_the_same_without_forks(forked, tmp_path):
     assert published(program)[1] == [("FINISHED",)] * 3
 
 
+@pytest.mark.nightly_except("True")
 @pytest.mark.parametrize("kills_server", [True, False])
 def test_runs_outlive_the_libraries_process_and_a_kill_leaves_no_copy(tmp_path, kills_server):
     (tmp_path / "model.py").write_text(WAITING)

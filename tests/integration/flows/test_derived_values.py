@@ -77,6 +77,7 @@ def random_study(rng):
     }
 
 
+@pytest.mark.nightly_except("0", "1")
 @pytest.mark.parametrize("seed", range(6))
 def test_same_values_give_the_same_runs_in_all_five_ways(seed):
     write({"conf/study/random.yaml": json.dumps(random_study(random.Random(seed)))})

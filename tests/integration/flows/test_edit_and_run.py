@@ -107,6 +107,7 @@ def test_a_failed_name_is_free_and_a_finished_one_is_not():
     ]
 
 
+@pytest.mark.nightly
 def test_a_terminal_asks_before_a_finished_name_is_used_again():
     sweep("1", "experiment.name=e")
     command = [COMMAND, "run", *SWEEP, "parameters.staff=2", "experiment.name=e"]
@@ -131,6 +132,7 @@ def test_the_command_of_a_failure_opens_the_debugger():
     assert "breakpoint() stops only under quorumlab replay RUN --pdb" in sweep("1").err
 
 
+@pytest.mark.nightly
 def test_the_debugger_of_a_script_has_its_constants_and_a_prompt():
     write({"script.py": "SIZE = 1\nbreakpoint()\nprint('x:', 1 / SIZE)\n"})
     failed = attempt("--model", "script.py", "parameters.SIZE=0", "--python", sys.executable)
@@ -139,6 +141,7 @@ def test_the_debugger_of_a_script_has_its_constants_and_a_prompt():
     assert "ZeroDivisionError" in done.stderr
 
 
+@pytest.mark.nightly
 def test_a_new_project_is_about_its_own_model():
     call("init", "--model", "model.py:simulate")
     assert yaml.safe_load(call("run", "--cfg", "job", "-p", "parameters").out) == {"staff": 1}
@@ -175,6 +178,7 @@ def test_point_that_is_gone_is_named_like_a_new_one():
     assert "new points: staff 4; points that are gone: staff 3" in said
 
 
+@pytest.mark.nightly
 def test_the_first_study_of_a_project_is_the_last_sweep():
     titles = {"load": "Load (per head), mean", "staff": r"Staff ${\beta}$"}
     typed = [f"titles.{name}={title}" for name, title in titles.items()]
@@ -187,6 +191,7 @@ def test_the_first_study_of_a_project_is_the_last_sweep():
     assert (axes.get_ylabel(), axes.get_xlabel()) == tuple(titles.values())
 
 
+@pytest.mark.nightly
 def test_an_edit_does_not_turn_the_table_and_a_metric_keeps_its_direction():
     edit("staff=1", "staff=1, doors=1")
     grid = (

@@ -18,6 +18,7 @@ def expected(tmp_path_factory: pytest.TempPathFactory) -> dict[str, list[Any]]:
     return ledger_rows(workspace)
 
 
+@pytest.mark.nightly_except("two Ray workers")
 @pytest.mark.parametrize(
     "executor",
     [

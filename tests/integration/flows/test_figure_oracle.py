@@ -47,6 +47,7 @@ def expectations(seed, numbers):
     return [expect(study, cells, descriptions[number]) for number in numbers if 0 < number < 18]
 
 
+@pytest.mark.nightly_except("2", "7", "8", "57", "64", "73")
 @pytest.mark.parametrize("seed", FIGURES)
 def test_random_figures_show_what_a_plain_loop_computes(seed, tmp_path):
     verdicts = try_study(seed, tmp_path, numbers=FIGURES[seed])

@@ -131,6 +131,7 @@ def test_every_output_has_the_number(tmp_path_factory):
     assert "identical: all" in call("reproduce", "e.zip", copy, "--yes").out
 
 
+@pytest.mark.nightly
 def test_postgresql_keeps_it(postgres):
     url = postgres.create().replace("+psycopg", "")
     ledger = "ledger=postgresql", f"ledger.url='{url}'"
@@ -151,6 +152,7 @@ def test_a_run_is_repeated_with_it(model):
     assert json.loads(printed.splitlines()[-1]) == {"y": -math.pi / 2}
 
 
+@pytest.mark.nightly
 def test_a_search_can_choose_it():
     found = optimise(
         *QUICK, model="m.py:f", metric="y:higher", factors={"limit": [1, INF]}, quiet=True

@@ -52,6 +52,9 @@ def _project(tmp_path, monkeypatch):
     write({"m.py": MODEL})
 
 
+@pytest.mark.nightly_except(
+    "by_word-parameters.policy=a,b-policy-b", "by_class-classes.policy=A,B-policy-B"
+)
 @pytest.mark.usefixtures("prefect_here")
 @pytest.mark.parametrize(
     ("model", "sweep", "field", "second"),

@@ -79,6 +79,7 @@ def simulated(done):
     return sum(run["steps_executed"] for run in done.runs)
 
 
+@pytest.mark.nightly_except("2")
 @pytest.mark.parametrize("seed", [2, 6])
 def test_generated_study_equals_the_loop_by_hand(seed, tmp_path):
     assert list(intervention_differences(seed, tmp_path / "study" / "project")) == []
@@ -251,6 +252,7 @@ def test_variable_of_a_library_that_the_model_holds_ends_the_sharing(tmp_path):
     assert "cannot hold a variable of a library (simlib.SETTINGS)" in done.said
 
 
+@pytest.mark.nightly
 def test_draws_designs_and_searches_set_the_intervention():
     factors = "{intervention.tax: {low: 0, high: 1}, intervention.step: {low: 30, high: 45, integer: true}}"
     drawn = quorumlab.run(
@@ -272,6 +274,7 @@ def test_draws_designs_and_searches_set_the_intervention():
     assert found.trials.query("is_best")["intervention.tax"].tolist() == [-1]
 
 
+@pytest.mark.nightly
 def test_answer_and_first_figure_are_about_the_steps_after_the_change():
     results = quorumlab.run(
         *(word for word in IN_PYTHON if not word.startswith("output.")),
@@ -310,6 +313,7 @@ def test_typo_in_the_intervention_of_the_built_in_model_gets_its_hint():
     assert "did you mean 'intervention.step'" in attempt("intervention.stp=5").err.lower()
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_form_sets_only_the_intervention_that_the_model_declares(monkeypatch):
     monkeypatch.setenv("QUORUMLAB_OVERRIDES", " ".join([*IN_PYTHON, "check_seed=false"]))

@@ -86,6 +86,7 @@ def test_setting_of_the_experiment_cannot_follow_a_late_number():
         plan_of(["parameters.a=2,3,4,100", seed])
 
 
+@pytest.mark.nightly
 def test_sweep_may_have_more_than_ten_thousand_points():
     model = choose_model("m.py:run", Path(sys.executable))
     sweep = ["parameters.a=range(101)", "parameters.c=range(100)", "experiment.replicates=1"]

@@ -61,6 +61,7 @@ def _project(tmp_path, monkeypatch):
     write({"m.py": MODELS})
 
 
+@pytest.mark.nightly_except("5")
 @pytest.mark.parametrize("n_agents", [5, 3000])
 def test_clean_removes_only_the_shorter_tables_that_nothing_uses(n_agents):
     def agents(name, steps):
@@ -76,6 +77,7 @@ def test_clean_removes_only_the_shorter_tables_that_nothing_uses(n_agents):
     assert agents("short", 10) == first
 
 
+@pytest.mark.nightly
 def test_checkpoints_count_in_the_estimate_of_the_disk(monkeypatch):
     free = 2 * 8 * 500 * 50  # twice its random numbers
     monkeypatch.setattr(
@@ -137,6 +139,7 @@ def test_status_loads_no_run_and_deleted_ones_leave_no_rows(monkeypatch):
         assert ledger.execute("SELECT id FROM run").fetchall() == [(7,)], "so that no id returns"
 
 
+@pytest.mark.nightly
 def test_clean_on_a_full_disk_says_what_to_do():
     apart = ["unshare", "--map-root-user", "--mount", "bash", "-c"]
     if not shutil.which("unshare") or subprocess.call([*apart, "true"]):
@@ -162,6 +165,7 @@ def test_names_that_differ_by_case_are_refused_only_where_they_share_a_folder():
     assert Path("workspace/experiments/sir/summary.json").exists()
 
 
+@pytest.mark.nightly
 def test_limit_of_memory_holds_where_only_root_may_ask_for_details(monkeypatch):
     def deny(_):
         raise psutil.AccessDenied
@@ -177,6 +181,7 @@ def test_limit_of_memory_holds_where_only_root_may_ask_for_details(monkeypatch):
     assert (done.code, "limits.memory_mb" in done.err) == (1, True)
 
 
+@pytest.mark.nightly
 def test_a_network_file_system_gets_a_rollback_journal_that_survives_a_kill(tmp_path, monkeypatch):
     mounts = [
         SimpleNamespace(mountpoint="/", fstype="ext4"),

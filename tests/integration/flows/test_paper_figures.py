@@ -293,6 +293,7 @@ def test_plot_takes_the_same_fields():
     assert "expected 'NAME: TITLE'" in call("plot", "s", "--titles", "y=Wait").err
 
 
+@pytest.mark.nightly
 def test_archive_draws_the_same_tables_and_pictures_in_an_empty_folder(tmp_path):
     assert call("archive", "s", str(tmp_path / "s.zip")).code == 0
     ours = FOLDER.absolute() / "plots"
@@ -311,6 +312,7 @@ def test_archive_draws_the_same_tables_and_pictures_in_an_empty_folder(tmp_path)
         assert [n for n in names if (theirs / n).read_bytes() != (ours / n).read_bytes()] == []
 
 
+@pytest.mark.nightly
 def test_failing_functions_spare_the_results_and_the_other_figures():
     words = ("experiment.name=failing", "figures.jittered=figures.py:chart")
     folder = Path("workspace/experiments/failing/plots")
@@ -328,6 +330,7 @@ def test_failing_functions_spare_the_results_and_the_other_figures():
     assert {path.stem for path in folder.iterdir()} == {"waits", "jittered"}
 
 
+@pytest.mark.nightly
 def test_matplotlibrc_sets_size_and_fonts_and_a_change_draws_again(tmp_path):
     words = ("experiment.name=styled", "~figures.limit", "~figures.jittered")
     assert run(*words).code == 0
@@ -366,6 +369,7 @@ def test_wrong_figure_is_refused_before_the_runs(word, message):
     assert "never" not in quorumlab.experiments()["name"].tolist()
 
 
+@pytest.mark.nightly
 def test_wrong_titles_are_reported_before_the_runs_if_they_can_be():
     words = (
         "titles.docters=Staff, in all",
@@ -403,6 +407,7 @@ def test_edited_function_repeats_no_run_of_a_model_that_may_read_any_file(tmp_pa
         assert "its runs differ in code or data" in run("output.plots=false").out
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_function_appears_in_prefect_and_mlflow():
     services = ("experiment.name=shown", "orchestrator=prefect", "tracking=mlflow_local")
@@ -417,6 +422,7 @@ def test_function_appears_in_prefect_and_mlflow():
     assert [path.read_bytes() for path in logged] == [picture]
 
 
+@pytest.mark.nightly
 def test_last_row_of_a_table_is_called_so_and_its_distribution_needs_several_runs(tmp_path):
     model = "def f(a=1):\n    return {'n': a, 'fish': [{'mass': a * k} for k in (3, 1, 2)]}"
     study = 'model: m.py:f\npoints: {g: ["parameters.a=1,2"]}\noutcomes: {count: n}'
@@ -476,6 +482,7 @@ def test_table_has_the_numbers_that_a_function_has_changed():
     assert (tables_in(figure), own_marks(figure)["y"].tolist()) == ([], [300, 600, 900, 5])
 
 
+@pytest.mark.nightly
 def test_archive_warns_of_a_figure_that_lacks_a_file_until_it_is_included(tmp_path):
     function = """
         import glob, pyarrow.csv

@@ -97,6 +97,7 @@ def test_table_of_the_tutorial_on_cohort_models_is_reproduced():
         )
 
 
+@pytest.mark.nightly
 def test_influenza_study_needs_no_code():
     shutil.copytree(ROOT / "docs/examples/flu", ".", dirs_exist_ok=True)
     said = ran(
@@ -176,6 +177,7 @@ def test_labels_from_python_are_any_text():
     assert done.compare()["point"].tolist() == ["teuer, größer"]
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_form_takes_metrics_and_a_table_of_draws(monkeypatch):
     monkeypatch.setenv("QUORUMLAB_OVERRIDES", QUICK)

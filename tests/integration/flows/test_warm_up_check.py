@@ -62,6 +62,7 @@ def shared(done):
     return sum(run["steps_shared"] for run in done.runs)
 
 
+@pytest.mark.nightly_except("caps0", "caps2")
 @pytest.mark.parametrize("caps", [(5, 6, 50), (5, 50, 6), (50, 40, 30, 5), (5, 30, 40, 50)])
 def test_lost_state_gives_no_wrong_number_wherever_the_policies_with_an_effect_stand(caps):
     write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})

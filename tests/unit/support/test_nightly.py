@@ -41,7 +41,7 @@ def test_share_follows_from_the_commit_and_all_short_tests_get_their_turn():
 
 
 def test_quick_test_is_in_every_share_unless_its_set_up_is_slow():
-    seconds = SECONDS | {"quick.py::0": 2, "served.py::0": 1, "served.py": 100}
+    seconds = SECONDS | {"quick.py::0": 1, "served.py::0": 1, "served.py": 100}
     for number in range(20):
         share = draw([test for test in seconds if "::" in test], seconds, f"{number:07x}")
         assert (share.count("quick.py::0"), share.count("served.py::0")) == (1, 0)

@@ -82,6 +82,7 @@ STUDIES = {
 }
 
 
+@pytest.mark.nightly_except("gap and control")
 @pytest.mark.parametrize("study", STUDIES)
 def test_explorer_draws_the_table_of_each_view(page, opened, study):
     rng = np.random.default_rng(2)
@@ -192,6 +193,7 @@ def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
     expect(page.locator("#view svg")).to_be_visible()
 
 
+@pytest.mark.nightly
 def test_two_thousand_points(page, opened):
     rng = np.random.default_rng(1)
     _, file = opened(runs_of(lambda _, a, b: rng.normal(a * b), grid(a=range(50), b=range(40)), 2))

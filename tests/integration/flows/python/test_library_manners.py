@@ -80,6 +80,7 @@ def test_next_call_gets_its_variables_again_unless_the_caller_has_set_them(monke
         assert (os.environ.pop("RAY_FIRST"), os.environ["RAY_SECOND"]) == ("ours", "changed")
 
 
+@pytest.mark.nightly
 def test_compiled_code_is_cached_in_a_folder_that_is_named_after_all_sources():
     code = "from quorumlab.sim_core.built_in.engine import kernels as k; from numba.core.dispatcher import Dispatcher as D; print(*{f.stats.cache_path for f in vars(k).values() if isinstance(f, D) and f.stats.cache_path})"
     environment = {name: value for name, value in os.environ.items() if name != "NUMBA_CACHE_DIR"}

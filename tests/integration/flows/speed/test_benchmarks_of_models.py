@@ -41,6 +41,7 @@ def test_import_and_warm_up_are_apart_from_the_run_and_from_its_exponent():
     assert "every run is such a first run" in done.out
 
 
+@pytest.mark.nightly
 def test_second_run_that_finds_the_work_done_is_no_warm_run():
     source = "import time\nleft = [1]\ndef simulate(seed):\n    n = len(left)\n    time.sleep(0.1 * n)\n    left.clear()\n    return n\n"
     Path("once.py").write_text(source)
@@ -109,6 +110,7 @@ def test_each_version_has_its_own_defaults_unless_the_command_sets_them():
     assert "with identical results" in done.out
 
 
+@pytest.mark.nightly
 def test_metric_that_differs_from_itself_is_not_blamed_on_the_version():
     commit({"walk.py": walk().replace('"t": self.t', '"t": time.time()')})
     done, report = benchmark(*WALK, "--against", "HEAD", "--repeat", "2")

@@ -62,6 +62,7 @@ def test_mesa_class_has_its_hot_line_its_leak_and_its_slower_steps_named():
     assert calls == {"Wolf.step": 3 * 32, "DataCollector.collect": 32}
 
 
+@pytest.mark.nightly
 def test_cprofile_takes_over_where_py_spy_may_not_attach(tmp_path, monkeypatch):
     refusing = tmp_path / "py-spy"
     refusing.write_text("#!/bin/sh\necho Permission Denied >&2\nexit 1\n")

@@ -65,6 +65,7 @@ def test_each_call_is_seen_and_varied(names):
         assert [kept.values(f"x{n}")[1], *done.values(f"x{n}")] == expected, name
 
 
+@pytest.mark.nightly_except("a function", "the import", "a late step", "a script")
 @pytest.mark.parametrize("form", FORMS)
 def test_seed_in_any_place_is_refused_and_both_ways_on_are_right(form):
     name = "np.random.seed" if form in ("the import", "a script") else "Random"

@@ -27,12 +27,12 @@ SEEDS = (
     5200149,
 )
 """The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""
-SLOW = (784, 1075, 2794, 5200149)
 LEAVES_GZIP_OPEN = 47
 """From Python 3.12 on, this model closes the file when it exits; see `parts.py`."""
-MARKS = dict.fromkeys(SLOW, pytest.mark.nightly) | {LEAVES_GZIP_OPEN: pytest.mark.old_python_too}
+MARKS = {LEAVES_GZIP_OPEN: pytest.mark.old_python_too}
 
 
+@pytest.mark.nightly_except("1", "2", "3", "4", "47")
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=MARKS.get(seed, ())) for seed in SEEDS])
 def test_generated_model_gives_what_it_gives_by_hand_and_no_file_is_harmed(seed, tmp_path):
     verdict = try_model(seed, tmp_path, keep=True, parts=["stories"])  # see test_interventions.py

@@ -180,6 +180,7 @@ def test_numba_is_seeded_apart_from_the_other_generators(project):
     assert one.metrics["first"] != other.metrics["first"]
 
 
+@pytest.mark.nightly
 def test_numba_resumes_with_its_generator_and_its_pending_normal_value(project, monkeypatch):
     """Numba's generator gives the numbers of NumPy's `RandomState`."""
     monkeypatch.chdir(project.folder)

@@ -51,6 +51,7 @@ def test_extended_run_has_lost_no_state_of_a_library(habit, isolation, tmp_path)
     assert wrong == []
 
 
+@pytest.mark.nightly_except("fork")
 @pytest.mark.parametrize("isolation", ["fork", "reimport"])
 def test_model_that_only_uses_its_libraries_keeps_its_checkpoint(isolation, tmp_path, monkeypatch):
     model = """

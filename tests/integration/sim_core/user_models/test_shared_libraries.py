@@ -94,6 +94,7 @@ def test_forks_move_to_their_own_copies_and_record_the_same_use(tmp_path, monkey
     assert "data.txt" in str(shared[0][1])
 
 
+@pytest.mark.nightly_except("keeps a file")
 @pytest.mark.parametrize("library", list(LIBRARIES)[1:])
 def test_library_that_cannot_move_is_imported_by_each_worker(tmp_path, monkeypatch, library):
     assert sweep(tmp_path, monkeypatch, library)[1] > 1

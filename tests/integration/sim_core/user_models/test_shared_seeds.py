@@ -217,6 +217,7 @@ def first_seed_of(origin):
     )
 
 
+@pytest.mark.nightly_except("a study", "data classes")
 @pytest.mark.parametrize(
     "origin",
     [

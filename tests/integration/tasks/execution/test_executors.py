@@ -114,6 +114,7 @@ sys.stdin.read()
     assert (len(gone), alive) == (2, [])
 
 
+@pytest.mark.nightly
 def test_closing_interrupts_running_and_waiting_jobs(make_spec: MakeSpec) -> None:
     pool = ProcessExecutor(1, 2)
     interrupted: queue.SimpleQueue[Interrupted] = queue.SimpleQueue()
@@ -166,6 +167,7 @@ def test_error_in_a_ray_worker_is_described_by_its_cause() -> None:
     assert "executor=processes" in describe(raised.value)
 
 
+@pytest.mark.nightly
 def test_worker_loads_no_library_that_a_run_does_not_need() -> None:
     """Such libraries take seconds and 100 MB in each worker."""
     script = """
@@ -187,6 +189,7 @@ print(*sys.modules)
     assert not set(done.stdout.split()) & (unneeded | {"ray", "mlflow"})
 
 
+@pytest.mark.nightly
 def test_peak_memory_of_a_worker_is_not_that_of_its_driver() -> None:
     held = b"x" * (300 * 2**20)
     script = """
@@ -198,6 +201,7 @@ print(peak_rss_mb())
     assert 60 < peak < len(held) / 2**20 / 2
 
 
+@pytest.mark.nightly
 def test_ledger_loads_no_numba() -> None:
     """It has the network's tables for every model, and Numba would slow down every command."""
     script = "import sys; from quorumlab.sim_core.ledger.tables import all_tables; all_tables(); print(*sys.modules)"

@@ -113,6 +113,7 @@ def test_run_with_a_logged_model_stays_beside_its_successor(folder):
     assert named(folder, "none").inputs.dataset_inputs[0].dataset.name == "survey"
 
 
+@pytest.mark.nightly
 def test_replicates_and_superseded_runs_have_the_names_of_the_manual(folder, database):
     server = ("tracking=mlflow_server", f"tracking.uri='sqlite:///{shutil.copy(database, folder)}'")
     settings = (*server, "tracking.replicates=true", "tracking.prefix=/Shared/")
@@ -165,6 +166,7 @@ def test_copied_workspace_uses_its_own_files(folder):
     expect_annotations(client_of(second), named(second, "none"))
 
 
+@pytest.mark.nightly
 def test_runs_of_a_deleted_group_stay_deleted(folder):
     run(folder, "experiment.name=other")
     client_of(folder).delete_experiment(published(folder)[0].info.experiment_id)
@@ -184,6 +186,7 @@ def test_files_that_could_not_be_stored_are_published_later(folder, database):
     assert len(list(store.rglob("replicates.csv"))) == 2
 
 
+@pytest.mark.nightly
 def test_database_of_a_newer_mlflow_is_named(folder, database, caplog):
     shutil.copy(database, folder)
     with closing(sqlite3.connect(folder / "mlflow.db")) as connection, connection:

@@ -99,6 +99,7 @@ def test_points_have_the_peak(folder, words, key):
     assert points[0].data.metrics["ill"] == 0
 
 
+@pytest.mark.nightly
 def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):
     monkeypatch.setattr("quorumlab.tasks.write_results._charts", lambda *_: ())  # they take seconds
     wanted = [("e", ""), ("speed-1", "e"), ("speed-2", "e")]
@@ -159,6 +160,7 @@ def test_a_place_that_is_gone_is_refused_before_the_work(folder, store, monkeypa
     assert not (folder / "experiments").exists()
 
 
+@pytest.mark.nightly
 def test_the_callers_database_is_no_file_of_the_model(folder, store, capsys):
     for seed in (1, 2, 3):
         capsys.readouterr()
@@ -166,6 +168,7 @@ def test_the_callers_database_is_no_file_of_the_model(folder, store, capsys):
     assert "ours.db changed" not in capsys.readouterr().out
 
 
+@pytest.mark.nightly
 def test_compare_reads_the_points_of_several_sweeps_as_runs(folder, store):
     for seed in (1, 2):
         sweep(

@@ -51,6 +51,7 @@ def test_publication_equals_that_of_the_driver_with_three_writes_for_a_point(fol
     assert content(folder) == by_child
 
 
+@pytest.mark.nightly
 def test_driver_publishes_what_a_killed_process_left(folder, monkeypatch):
     killed = []
 

@@ -82,6 +82,7 @@ def clean(workspace: Path, name: str = "baseline") -> str:
     return done.out
 
 
+@pytest.mark.nightly
 def test_workspaces_replace_tag_and_delete_only_their_own_runs(server, folder, monkeypatch):
     Path("model.py").write_text("def run(seed): return {'y': seed % 7}")
     model = ("model=external", "program=model.py:run", "check_seed=false")

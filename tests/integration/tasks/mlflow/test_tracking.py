@@ -123,6 +123,7 @@ def _no_pictures(monkeypatch):
     monkeypatch.setattr("quorumlab.tasks.write_results._charts", lambda *_: ())
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("_no_pictures")
 def test_publishing_again_completes_what_is_missing_and_doubles_nothing(folder: Path) -> None:
     run(folder)
@@ -140,6 +141,7 @@ def test_publishing_again_completes_what_is_missing_and_doubles_nothing(folder: 
         assert content(folder) == before
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("storage", ["/proc/of-the-server", "hdfs://nowhere.invalid/files"])
 def test_metrics_are_published_to_a_server_that_stores_no_files(
     folder: Path, storage: str, caplog: pytest.LogCaptureFixture
@@ -177,6 +179,7 @@ def test_server_with_a_login_names_the_variables_that_work(
         server.shutdown()
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("_no_pictures")
 def test_wrong_address_is_not_remembered(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
@@ -203,6 +206,7 @@ def test_changed_points_are_replaced_and_others_stay(folder: Path) -> None:
     assert left == {each.info.run_id for each in published(folder)}
 
 
+@pytest.mark.nightly
 def test_verdicts_come_first(folder: Path) -> None:
     done = call("run", "-m", *SMALL, "output.tables=true", f"workspace={folder}")
     before, _, after = done.out.partition("writing results")
@@ -213,6 +217,7 @@ class KilledError(BaseException):
     """Nothing catches it, as nothing catches a kill."""
 
 
+@pytest.mark.nightly_except("log_batch")
 @pytest.mark.parametrize("call", ["create_run", "log_batch", "set_terminated", "delete_run"])
 def test_killed_publication_is_completed_by_the_next_command(
     folder: Path, monkeypatch: pytest.MonkeyPatch, call: str
@@ -236,6 +241,7 @@ def test_killed_publication_is_completed_by_the_next_command(
     assert len(found["none"]["curve"]) == 14
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("_no_pictures")
 def test_a_server_that_is_away_is_named_without_its_password(
     folder: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
@@ -264,6 +270,7 @@ def test_server_without_an_address_is_refused_before_work_starts(
     assert not (folder / "ledger.db").exists()
 
 
+@pytest.mark.nightly
 def test_reconcile_goes_on_after_an_experiment_without_an_address(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -278,12 +285,14 @@ def test_reconcile_goes_on_after_an_experiment_without_an_address(
     assert {each.data.tags["quorumlab.experiment"] for each in published(folder)} == {"other"}
 
 
+@pytest.mark.nightly
 def test_failed_run_is_published_and_replaced_by_its_result(folder: Path) -> None:
     for limit, status in (("1e-9", "FAILED"), ("60", "FINISHED")):
         run(folder, f"limits.max_seconds={limit}")
         assert [each.info.status for each in published(folder)] == [status] * 3
 
 
+@pytest.mark.nightly
 def test_run_that_fails_again_in_the_same_way_counts_as_published(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

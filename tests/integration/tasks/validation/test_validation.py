@@ -73,6 +73,7 @@ def test_expectation_of_each_corrupted_rule_fails_in_either_database(
     assert os.environ["GX_ANALYTICS_ENABLED"] == "false"
 
 
+@pytest.mark.nightly
 def test_every_one_of_many_broken_runs_is_named(tmp_path: Path) -> None:
     ledger = open_ledger(tmp_path)
     [spec] = run_specs({"simulation": {"nodes": 4, "flows_per_node": 4, "steps": 2}}, replicates=1)

@@ -61,6 +61,7 @@ def test_costly_point_among_cheap_ones_counts_and_no_file_is_left() -> None:
     assert [path.name for path in Path().iterdir()] == ["models.py"]
 
 
+@pytest.mark.nightly
 def test_million_runs_are_allowed_and_compared_with_the_machine(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -117,6 +118,7 @@ class CompilesInItsThirdStep(CompilesInEveryRun):
         return {"x": rng.random()}
 
 
+@pytest.mark.nightly
 def test_compiling_is_not_taken_for_the_time_of_every_step(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trial, "STEPPING_SECONDS", 0.2)
     monkeypatch.setitem(model_registry.loaded, "compiling", CompilesInItsThirdStep())
@@ -127,6 +129,7 @@ def test_compiling_is_not_taken_for_the_time_of_every_step(monkeypatch: pytest.M
     assert 0.3 <= float(seconds) < 20  # 0.15 s for each step would be 45 s
 
 
+@pytest.mark.nightly
 def test_compiling_that_a_plug_in_repeats_counts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(model_registry.loaded, "compiling", CompilesInEveryRun())
     settings = [f"{key}={value}" for key, value in QUICK.items()]

@@ -116,6 +116,7 @@ def test_each_kind_of_save_gives_a_new_answer(project):
     assert sums(project) == [11111, 21111, 23111, 23411, 23451, 23456, None, 28456]
 
 
+@pytest.mark.nightly
 def test_every_round_stays_in_the_ledger_and_in_mlflow_and_prefect(project, prefect_api):
     project.environment["PREFECT_API_URL"] = prefect_api
     quick = ("validation=off", "executor=inline", "output.tables=false")
@@ -148,6 +149,7 @@ def simulate(a=0):
 """
 
 
+@pytest.mark.nightly
 def test_libraries_are_imported_before_the_save_unless_that_changes_a_result(project):
     library = project.folder.parent / "site-packages/heavy/__init__.py"
     write({library: LIBRARY, "model.py": WITH_LIBRARY})
@@ -170,6 +172,7 @@ def test_libraries_are_imported_before_the_save_unless_that_changes_a_result(pro
     end(process)
 
 
+@pytest.mark.nightly
 def test_edited_title_function_and_style_are_drawn_without_a_run(project):
     function = """
         import style

@@ -113,9 +113,8 @@ def test_edits_give_new_results_and_a_restart_the_old_ones(tmp_path):
     assert again.returncode == 0, again.stdout + again.stderr
 
 
-@pytest.mark.parametrize(
-    "executor", ["processes", pytest.param("ray_local", marks=pytest.mark.nightly)]
-)
+@pytest.mark.nightly
+@pytest.mark.parametrize("executor", ["processes", "ray_local"])
 def test_an_interrupted_sweep_goes_on_from_its_checkpoint(tmp_path, executor):
     sign, interrupted = tmp_path / "stuck", []
     call = f"sweep('checkpoint.every=5', 'output.tables=false', 'executor={executor}');"

@@ -124,6 +124,7 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
     assert not Path("workspace").exists()
 
 
+@pytest.mark.nightly_except("words0-steps0")
 @pytest.mark.old_python_too  # its Mesa has another `batch_run`
 @pytest.mark.usefixtures("models")
 @pytest.mark.filterwarnings("ignore::FutureWarning", "ignore::DeprecationWarning")
@@ -181,6 +182,7 @@ def test_rows_never_join_different_collections():
     ]
 
 
+@pytest.mark.nightly
 def test_a_calibration_keeps_its_parameters_fixed(models):
     done = calibrate(
         *ONLY_RUNS,

@@ -220,6 +220,7 @@ def test_other_lines_are_not_repeated_and_do_not_count(script, capsys):
     assert Path("log").read_text() == "xx"
 
 
+@pytest.mark.nightly_except("work")
 @pytest.mark.parametrize("start", [".", "work"])
 def test_paths_from_the_script_lead_into_each_run_s_copy(script, start, tmp_path, monkeypatch):
     top = """

@@ -108,6 +108,7 @@ def expect_whole(expected: dict) -> None:
             assert differences(read(name), last, expected["ended"][name][-1]) == {}, name
 
 
+@pytest.mark.nightly_except("cb6c1a75-sqlite", "c42d908e-sqlite")
 @of_each_release_on_both
 def test_every_experiment_opens_whole_and_only_the_users_expectation_is_broken(used, release):
     expect_whole(used.expected)
@@ -125,6 +126,7 @@ def test_every_experiment_opens_whole_and_only_the_users_expectation_is_broken(u
     assert set(re.findall(r"broken: (\S+ \S+ \S+)", said)) == rejected, said
 
 
+@pytest.mark.nightly_except("sqlite")
 @on_both
 def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
     for name in ("lenient", "short", "strict", "strict-first", "lenient-second"):
@@ -185,6 +187,7 @@ def test_failed_experiment_keeps_its_own_errors(used):
         assert quorumlab.load(name).runs["error"].str.contains("pop from empty list").all()
 
 
+@pytest.mark.nightly_except("c42d908e")
 @of_each_release
 def test_finished_calibration_and_search_are_not_simulated_again(used):
     for name in ("fit", "search"):
@@ -229,6 +232,7 @@ def test_workspace_opens_whole_after_a_killed_migration(used):
     expect_whole(used.expected)
 
 
+@pytest.mark.nightly_except("c42d908e")
 @pytest.mark.old_python_too
 @of_each_release
 def test_archive_is_reproduced_and_has_the_results_of_its_workspace(

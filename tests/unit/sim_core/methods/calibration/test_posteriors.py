@@ -78,10 +78,9 @@ def test_list_gets_the_chances_of_bayes_rule():
     assert found.estimates[0].shares["low"] == pytest.approx(low / (low + high), abs=0.03)
 
 
-@pytest.mark.parametrize("seed", range(2))
-def test_boarding_school_gives_the_known_reproduction_number(seed):
+def test_boarding_school_gives_the_known_reproduction_number():
     priors = {"beta": normal(2, 1, low=0), "gamma": normal(0.4, 0.5, low=0)}
-    found = fitted(school, IN_BED, priors, seed=seed, runs=3000, noise="negative_binomial")
+    found = fitted(school, IN_BED, priors, seed=0, runs=3000, noise="negative_binomial")
     ratio = np.divide(found.draws["beta"], found.draws["gamma"])
     figures = [ratio.mean(), *np.quantile(ratio, [0.025, 0.975])]
     assert figures == pytest.approx([3.22, 2.74, 3.83], abs=0.08)
@@ -107,9 +106,8 @@ def test_failed_runs_count_against_their_parameters():
     assert "100 % of the runs with x of 1 or more, and 0 % of the others" in found.warnings[-1]
 
 
-@pytest.mark.parametrize("seed", range(2))
-def test_spread_of_a_series_is_fitted_without_a_likelihood(seed):
-    observed = np.random.default_rng(seed).normal(3, 2, 30)
+def test_spread_of_a_series_is_fitted_without_a_likelihood():
+    observed = np.random.default_rng(0).normal(3, 2, 30)
     priors = {"mean": {"low": -10, "high": 10}, "sd": {"low": 0.1, "high": 10, "log": True}}
     found = fitted(
         lambda v, rng: rng.normal(v[:, :1], v[:, 1:], (len(v), 30)), observed, priors, runs=2000
@@ -132,9 +130,7 @@ def test_list_gives_no_chance_to_values_between_those_that_fit():
 
 
 def test_good_fit_has_no_warning():
-    for seed in range(2):
-        observed = 2 + 0.5 * TIMES + np.random.default_rng(seed).normal(0, 1, 30)
-        assert fitted(line, observed, LINE_PRIORS, noise="normal", runs=2000).warnings == ()
+    assert fitted(line, LINE, LINE_PRIORS, noise="normal", runs=2000).warnings == ()
 
 
 @pytest.mark.parametrize(

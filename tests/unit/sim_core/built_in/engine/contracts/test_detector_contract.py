@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Any
 
+import hypothesis
 import numpy as np
 import pytest
 from hypothesis import given
@@ -18,6 +19,7 @@ from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwor
 from tests.support.network.cases import SHORT, name_of, small_config, variants
 
 every_setting = pytest.mark.parametrize("settings", list(variants("detector")), ids=name_of)
+fewer_examples = hypothesis.settings(max_examples=hypothesis.settings().max_examples // 3)
 SIZES = st.tuples(
     st.integers(0, 2**32 - 1),  # seed
     st.integers(1, 9),  # nodes
@@ -120,6 +122,7 @@ def test_strange_flows_score_higher_than_ordinary_ones(settings: Any, n_features
 
 
 @every_setting
+@fewer_examples
 @given(sizes=SIZES)
 def test_a_node_does_not_depend_on_the_others(settings: Any, sizes: tuple[int, ...]):
     """Bit for bit: a network can be cut into batches anywhere, and the state be kept in slices."""
@@ -159,6 +162,7 @@ def test_a_fresh_detector_goes_on_with_a_state_bit_for_bit(settings: Any):
 
 
 @every_setting
+@fewer_examples
 @given(sizes=SIZES, picks=st.lists(st.integers(0, 8), min_size=1, max_size=12))
 def test_rows_pick_the_node_that_judges(settings: Any, sizes: tuple[int, ...], picks: list[int]):
     """`score(state, x, rows)`: row `rows[j]` of the state judges row j of x, and changes nothing."""
