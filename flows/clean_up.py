@@ -365,13 +365,9 @@ def database_removals(ledger: Ledger) -> list[Removal]:
 
 def unfinished_files(workspace: Workspace) -> list[Path]:
     """Return temporary files that are too old to be in use."""
-    top_folders = {workspace.folder, *_result_folders(workspace)}
     candidates = list[Path]()
     for parent, _, names in os.walk(workspace.folder):
-        # In deeper folders, a file may be a model's output even if its name looks like that of a
-        # temporary file from an earlier release.
-        prefix = "" if Path(parent) in top_folders else f"{parent}/"
-        candidates += [Path(parent, name) for name in names if UNFINISHED.fullmatch(prefix + name)]
+        candidates += [Path(parent, name) for name in names if UNFINISHED.fullmatch(name)]
     candidates += workspace.folder.glob(f"{UNFINISHED_OF_MLFLOW}*")
     return [path for path in candidates if path.is_file() and _is_old(path)]
 

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
-from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import NOT_COMPARED
@@ -83,17 +81,3 @@ def read_results(
         effort=effort or SimulationEffort(),
         folder=session.folder,
     )
-
-
-def read_plain_results(
-    session: Session, report: ValidationReport | None, effort: SimulationEffort | None = None
-) -> Outcome:
-    """Read the results like `read_results`, but store each run's metrics in a dictionary.
-
-    This is for users' flows, which may pass the metrics to `json` or to pandas. quorumlab's flows
-    store the metrics in columns, which take less memory.
-    """
-    outcome = read_results(session, report, effort)
-    records = outcome.results.records
-    records[:] = [replace(run, metrics=as_dict(run.metrics)) for run in records]
-    return outcome

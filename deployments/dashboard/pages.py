@@ -24,18 +24,6 @@ ICON = Path(__file__).with_name("icon.svg")  # Streamlit loads its own icons fro
 LOGO = str(ICON.with_name("logo.svg"))
 
 
-def show_first_page() -> None:
-    """Show the list. A bookmark that names an experiment is from a release whose first page was Live."""
-    if "experiment" in st.query_params:
-        st.switch_page(LIVE, query_params=st.query_params.to_dict())
-    page_experiments.show()
-
-
-def show_start() -> None:
-    """Answer bookmarks of a page that the first release had."""
-    st.info("Start experiments from the forms in Prefect. `quorumlab up` prints its address.")
-
-
 def visible_if(has_content: object) -> Literal["visible", "hidden"]:
     """Offer a page in the menu only if it has something to say. Its address works in any case."""
     return "visible" if has_content else "hidden"
@@ -46,16 +34,14 @@ st.logo(LOGO, icon_image=str(ICON), size="large")
 MODELS = query(models_by_experiment) if workspace().has_ledger else None
 OF_NETWORKS = visible_if("network" in (MODELS or {}).values())
 OF_BENCHMARKS = visible_if(any((workspace().folder / FOLDER).glob("*.json")))
-LIVE = st.Page(page_live.show, title="Live", icon=":material/monitoring:", url_path="live")
 PAGES = (
-    st.Page(show_first_page, title="Experiments", icon=":material/list:", default=True),
-    LIVE,
+    st.Page(page_experiments.show, title="Experiments", icon=":material/list:", default=True),
+    st.Page(page_live.show, title="Live", icon=":material/monitoring:", url_path="live"),
     st.Page(page_network.show, title="Network", icon=":material/hub:", url_path="network", visibility=OF_NETWORKS),
     st.Page(page_ledger.show, title="Ledger", icon=":material/link:", url_path="ledger", visibility=OF_NETWORKS),
     st.Page(page_compare.show, title="Compare", icon=":material/balance:", url_path="compare"),
     st.Page(page_benchmarks.show, title="Benchmarks", icon=":material/speed:", url_path="benchmarks", visibility=OF_BENCHMARKS),
     st.Page(page_advice.show, title="Advice", icon=":material/lightbulb:", url_path="advice"),
-    st.Page(show_start, title="Start", url_path="start", visibility="hidden"),
 )  # fmt: skip
 
 STYLE = """<style>

@@ -78,7 +78,7 @@ class Manifest(BaseModel, frozen=True):
     releases, the list also includes files that no run needs.
     """
     system: str | None = Field(None, pattern=r"^\w{1,20}$")
-    """The operating system on which the archive was made. Archives before 0.8.0 lack it."""
+    """The operating system on which the archive was made. A stored archive may lack it."""
 
 
 def is_allowed(name: str) -> bool:

@@ -248,7 +248,7 @@ class _Clues:
                 "and may hold unrelated files. Check the list, and leave them out with --exclude PATH"
             )
             return
-        if not any(self._used.records):  # an earlier release did not record imports
+        if not any(self._used.records):  # stored runs may have no record of imports
             needs.likely |= {name for name in version.files if _suffix(name) in SCRIPTS}
         needs.likely |= {name for name in self._names if self._resolve_links(name) in tracked}
         needs.unneeded |= dict.fromkeys(self._names, UNTRACKED)

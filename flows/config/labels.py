@@ -1,4 +1,4 @@
-"""The labels of swept points, such as `strict_limit-0.2`. Users' scripts select points by label."""
+"""The labels of swept points, such as `strict_limit-0.2`. Stored experiments find their points by label."""
 
 from __future__ import annotations
 

@@ -13,8 +13,7 @@ class BatchResults(Results):
     """Results that are also a sequence of rows, so that `pd.DataFrame(results)` works.
 
     `quorumlab.run` returns this class only if it is called with `parameters`. `Results` itself is
-    not iterable, because Prefect and pandas give iterable objects special treatment, which could
-    break existing programs.
+    not iterable, because Prefect and pandas would take it for a collection and unpack it.
     """
 
     def __iter__(self) -> Iterator[dict[str, Any]]:

@@ -15,7 +15,7 @@ If the file has `active`, that decides. Otherwise a schedule keeps its state, so
 lasts. Only a pause that the file had asked for ends when `active: false` is removed. The same holds for
 the `paused` of a whole deployment.
 
-Releases up to 0.7.0 kept no record. There, a schedule that was created together with its deployment
+A stored deployment may have no record. There, a schedule that was created together with its deployment
 is from the file. Any other one may be from the UI, so it stays and is reported.
 """
 

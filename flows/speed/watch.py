@@ -12,8 +12,8 @@ compared. Small slowdowns thus accumulate until they are detected. The current e
 the point's new reference in three cases: the point is faster, the point has been reported as
 slower, or only data files have changed, which makes the workload different.
 
-A slowdown does not fail a scheduled experiment, because the option `fail_on_worse`
-(`flows/study.py`) covered only results when it was released.
+A slowdown does not fail a scheduled experiment, because times also depend on the machine's load.
+The option `fail_on_worse` (`flows/study.py`) covers only results.
 """
 
 from __future__ import annotations

@@ -13,11 +13,11 @@ that are not results:
     equal to a setting in every run          the name of the policy
     different in nearly every run            a path, or the time of day
 
-A member of an `IntEnum` is stored both as a category and as a number, since releases up to 0.6.0
-stored the number. The mean of such `codes` is meaningless, so they are not outcomes.
+A member of an `IntEnum` is stored both as a category and as a number, since stored hashes
+cover the number. The mean of such `codes` is meaningless, so they are not outcomes.
 
-Experiments can reuse runs from those releases. Such a run has only the code, or a warning that the
-string was not kept. Its shares are missing rather than 0.
+A stored run may have only the code, or a warning that the string was not kept. Its shares are
+missing rather than 0.
 """
 
 from __future__ import annotations
@@ -173,6 +173,6 @@ def _share(run: RunRecord, name: str, value: str, coded: Collection[str]) -> flo
 
 
 def _says_not_kept(warning: Doubt | str, name: str) -> bool:
-    if isinstance(warning, str):  # early releases stored warnings as strings
+    if isinstance(warning, str):  # a stored warning may be a string
         return warning.startswith("Not kept") and name in warning
     return warning.code == "not-kept" and (name in warning.subjects or warning.has_more)

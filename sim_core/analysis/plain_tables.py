@@ -1,8 +1,7 @@
 """Results as data frames in which parameters have the names that the caller gave them.
 
-`Results.runs` calls a parameter `parameters.speed`, and `Results.points` has only labels. Released
-tables get no new columns, since that would break users' merges. `to_frame()` and `means` are
-therefore separate tables, which call the parameter `speed`.
+`Results.runs` calls a parameter `parameters.speed`, and `Results.points` has only labels. `to_frame()`
+and `means` call the parameter `speed`.
 
 A model may report a result under the name of a parameter. The result then keeps the name, as in Mesa's
 `batch_run`. With `infected=[1, 5]` at the start and a result `infected`, the values 1 and 5 are in the column

@@ -86,7 +86,7 @@ class RunRecord:
     meanings: Meanings = field(default_factory=Meanings, repr=False)
     """The descriptions of the metrics, shared by all runs of an experiment."""
     further_steps: int = 0
-    """Steps beyond the horizon that the run's times include, if it was stored before 0.4.0."""
+    """Steps beyond the horizon that the run's times include; see `RunRow`."""
     scales: Mapping[str, Fraction | None] = field(default_factory=dict, repr=False)
     """The factors that convert stored series to the units of `metrics`, see `units.Scales`."""
     caveats: Caveats = field(default=NO_CAVEATS, repr=False)
@@ -125,7 +125,7 @@ class RunRecord:
 
     def __post_init__(self) -> None:
         """Move stored warnings to `caveats`, and leave their messages in `details`."""
-        # Up to 0.8.0, the warnings about settings were stored apart, under `doubts`.
+        # A stored run may have its warnings about settings apart, under `doubts`.
         warnings = [*self.details.get("warnings", ()), *self.details.get("doubts", {}).values()]
         if not warnings or any(self.caveats):
             return

@@ -112,9 +112,7 @@ def expect_one_length(runs: Sequence[RunRecord], names: Iterable[str], key: str 
 
 
 def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
-    if name == LENGTH and is_length_ambiguous(
-        run
-    ):  # an earlier release may have stored the formula
+    if name == LENGTH and is_length_ambiguous(run):  # a stored formula may be unchecked
         raise Undefined(TWO_LENGTHS)
     is_parameter = name == LENGTH and is_length_a_parameter(run)
     for values in () if is_parameter else (outcomes, run.metrics):

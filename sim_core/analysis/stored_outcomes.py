@@ -54,7 +54,7 @@ def _with_spreads(
 ) -> list[RunRecord]:
     """Return the runs with the standard deviations among agents that their tables provide."""
     evaluated = with_expressions(ledger, runs, names)
-    # Runs of early releases have no tables, and a lone agent has no spread.
+    # Stored runs may have no tables, and a lone agent has no spread.
     lacking = {name for name in names if all(run.metrics.get(name) is None for run in evaluated)}
     if not lacking:
         return evaluated

@@ -3,8 +3,8 @@
 The columns of an entry's table are `run` and the fields of its record, in this order; arrays are
 stored as the record's own bytes (little-endian), so that digests can be recomputed from rows.
 
-An attempt is a row of `run`, so that queries which were written for earlier releases still work. For
-the same reason, a new column must not have the name of a column in a table that such queries join.
+An attempt is a row of `run`. Users query these tables, so a new column must not have the name of a
+column in a table that their queries join.
 """
 
 from __future__ import annotations

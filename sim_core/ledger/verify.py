@@ -274,7 +274,7 @@ def _series_chain(
 ) -> Mismatches:
     """Recompute every block from a run's series, and yield a break where a stored hash differs.
 
-    Runs of earlier releases have the blocks of all steps.
+    A stored run may have the blocks of all steps.
     """
     kind = STEP_METRIC.name
     n_steps = run["steps"]

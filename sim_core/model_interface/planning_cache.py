@@ -5,7 +5,7 @@ user's project or try the user's code, which is slow. And if the user saved a fi
 points of one experiment would get different answers. So the caller opens `planning_cache` around
 the whole work, and the model asks `current_planning_cache().once(key, find)`.
 
-The cache is a context variable, because the released methods of `Model` have no argument for it. It
+The cache is a context variable, because the public methods of `Model` have no argument for it. It
 ends with its block, so the next experiment of a long-lived process, such as a notebook, sees the
 user's edits. Outside such a block, nothing is cached.
 """

@@ -46,10 +46,6 @@ def long_form(cells: Cells, layout: Layout, request: Request) -> tuple[Cells, Re
     Raises:
         UserError: the request does not fit a column per method.
     """
-    if request.points == (METHOD,) and not cells.find(
-        METHOD
-    ):  # a command that 0.3.0 printed as advice
-        request = replace(request, points=())
     if request.columns:
         return _of_methods(cells, cells.columns(request.columns), request)
     replicates = {name: m for name in cells.names if (m := REPLICATE.fullmatch(name))}

@@ -404,8 +404,7 @@ class ExternalRun(SeparateProcess):
                 self._verdict = self._check.verdict(done, self._ask)
         details |= self._verdict
         warnings += map(from_stored, details.get("warnings", ()))
-        # Checkpoints of earlier releases hold warnings as plain text, and the resumed run may give the
-        # same warning again as a `Doubt`. So warnings are compared by their text.
+        # A checkpoint may hold a warning as plain text, which the resumed run gives again as a `Doubt`.
         distinct = {str(each): each for each in warnings}.values()
         stored = [each if isinstance(each, str) else each.to_json() for each in distinct]
         return details | {"warnings": stored} if stored else details, collected

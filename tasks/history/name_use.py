@@ -119,7 +119,7 @@ def _check_case_collision(ledger: Ledger, name: str) -> None:
     """Raise an error if the name differs from another only by case, and the disk ignores case.
 
     The default file systems of macOS and Windows ignore case. On case-sensitive file systems, such
-    names have always been allowed.
+    names are allowed.
     """
     workspace = Workspace(ledger.workspace)
     if not (workspace.experiment(name).exists() or (workspace.folder / "LOGS").exists()):

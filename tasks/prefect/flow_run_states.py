@@ -6,7 +6,7 @@ include the workspace, and usually do not include the experiment's name.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import islice
@@ -52,10 +52,8 @@ class Record:
 
     ids: tuple[UUID, ...]
     """The IDs of the flow run and, if it is a subflow, of its parent."""
-    name: str
+    experiment: str
     state: str
-    parameters: dict[str, Any]
-    """The values that identify the experiment: a `name`, or a `config` and `points`."""
     is_deployed: bool
     """Whether Prefect's worker will execute the flow run again if it is rescheduled."""
     seconds_in_state: float
@@ -120,40 +118,27 @@ def _set_labels(labels: dict[str, Any]) -> None:
             client.update_flow_run_labels(run.id, labels)
 
 
-def _experiment_parameters(run: FlowRun) -> dict[str, Any]:
-    """Return the values that identify a flow run's experiment, or {} if it has not planned one."""
-    if name := (run.labels or {}).get(EXPERIMENT):
-        return {"name": name}
-    return run.parameters if isinstance(run.parameters.get("config"), dict) else {}
+def _experiment_of(run: FlowRun, mark: str) -> str | None:
+    """Return a flow run's experiment, or None if it has planned none in the workspace with `mark`."""
+    labels = run.labels or {}
+    return str(labels[EXPERIMENT]) if labels.get(MARK) == mark and EXPERIMENT in labels else None
 
 
-def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record]:
-    """Return the open flow runs of a workspace, latest first.
-
-    Flow runs are matched by the workspace's label. Flow runs from releases up to 0.2.0 have no
-    label, and are matched by the workspace's path. Workspaces on other machines may have the same
-    path, so paths are used only if the server belongs to this workspace (`is_own_server`).
+def open_records(workspace: Path) -> list[Record]:
+    """Return the open flow runs of a workspace's experiments, latest first.
 
     Raises:
         WorkspaceError: the workspace's identity file is damaged.
         httpx.HTTPError: the server does not respond.
     """
-    identity = read_identity(workspace)
-
-    def is_ours(run: FlowRun) -> bool:
-        if mark := (run.labels or {}).get(MARK):
-            return identity is not None and mark == identity.id
-        return is_own_server and _workspace_of(run.parameters) == workspace.absolute()
-
+    if (identity := read_identity(workspace)) is None:
+        return []
     records = []
     seen = set()
     with get_client(sync_client=True) as client:
         for run in _open_runs(client):
-            if (
-                not is_ours(run)
-                or not _experiment_parameters(run)
-                or (run.labels or {}).get(IS_DONE)
-            ):
+            experiment = _experiment_of(run, identity.id)
+            if experiment is None or (run.labels or {}).get(IS_DONE):
                 continue
             parent = _parent(client, run)
             is_first = parent is not None and parent.id not in seen  # retries share a parent
@@ -163,9 +148,8 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
             records.append(
                 Record(
                     ids=tuple(dict.fromkeys((run.id, outer.id))),
-                    name=outer.name,
+                    experiment=experiment,
                     state=outer.state.type.value,
-                    parameters=_experiment_parameters(run),
                     is_deployed=outer.deployment_id is not None,
                     seconds_in_state=(datetime.now(UTC) - outer.state.timestamp).total_seconds(),
                 )
@@ -173,15 +157,8 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
     return records
 
 
-def was_cancelled(
-    workspace: Path, name: str, name_of: Callable[[dict[str, Any]], str | None]
-) -> bool:
+def was_cancelled(workspace: Path, name: str) -> bool:
     """Return whether an experiment's latest flow run, or that flow run's parent, was cancelled.
-
-    Args:
-        workspace: The workspace folder.
-        name: The experiment's name.
-        name_of: Returns the name of the experiment that a flow run's parameters describe.
 
     Raises:
         httpx.HTTPError: the server does not respond.
@@ -190,9 +167,7 @@ def was_cancelled(
         return False
     with get_client(sync_client=True) as client:
         for run in islice(_open_runs(client, list(StateType)), MAX_SEARCHED):
-            if (run.labels or {}).get(MARK) == identity.id and name_of(
-                _experiment_parameters(run)
-            ) == name:
+            if _experiment_of(run, identity.id) == name:
                 runs = (run, _parent(client, run, CANCELLED))
                 return any(
                     candidate and candidate.state and candidate.state.type in CANCELLED
@@ -225,12 +200,6 @@ def _parent(
     parent = client.read_task_run(run.parent_task_run_id).flow_run_id
     outer = client.read_flow_run(parent) if parent is not None else None
     return outer if outer is not None and outer.state and outer.state.type in states else None
-
-
-def _workspace_of(parameters: dict[str, Any]) -> Path | None:
-    config = parameters.get("config")
-    folder = config.get("workspace", "workspace") if isinstance(config, dict) else None
-    return Path(folder).absolute() if isinstance(folder, str) else None
 
 
 def correct(record: Record, state: str) -> None:

@@ -26,7 +26,6 @@ from quorumlab.tasks.execution.simulate_batch import simulate_batch
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.publish import publish as _publish
-from quorumlab.tasks.read_results import read_plain_results
 from quorumlab.tasks.read_results import read_results as _read_results
 from quorumlab.tasks.register import register as _register
 from quorumlab.tasks.session import LOG
@@ -52,7 +51,6 @@ register = _stage("register", _register)
 simulate = _stage("simulate", _simulate)
 validate = _stage("validate", _validate)
 read_results = _stage("read-results", _read_results)
-read_results_for_users = _stage("read-results", read_plain_results)
 compare = _stage("compare", compare_points)
 write_results = _stage("write-results", _write_results)
 publish = _stage("publish", _publish)

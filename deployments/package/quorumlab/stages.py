@@ -7,12 +7,12 @@ from quorumlab.tasks.prefect.stages import (
     compare,
     plan,
     publish,
+    read_results,
     register,
     simulate,
     validate,
     write_results,
 )
-from quorumlab.tasks.prefect.stages import read_results_for_users as read_results
 from quorumlab.tasks.session import open_session
 
 __all__ = [

@@ -23,7 +23,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Literal
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
@@ -44,13 +44,11 @@ from quorumlab.flows.stored_settings import stored_config, stored_experiment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import (
     LedgerFailed,
-    QuorumlabError,
     RunFailed,
     ServiceUnavailable,
     UserError,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
 from quorumlab.sim_core.ledger.run_queries import (
     HAS_ENDED,
     IS_UNPUBLISHED,
@@ -60,14 +58,11 @@ from quorumlab.sim_core.ledger.run_queries import (
 )
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import Break, verify_runs
-from quorumlab.sim_core.methods.choice import first_plan
-from quorumlab.sim_core.model_registry import experiment_config
-from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.workspace import existing_workspace
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.messenger import end_left_runs
-from quorumlab.tasks.service_processes import PREFECT, address_of, use_services
+from quorumlab.tasks.service_processes import use_services
 
 if TYPE_CHECKING:  # importing Prefect takes seconds
     from quorumlab.tasks.prefect.flow_run_states import Record
@@ -121,7 +116,7 @@ def find_repairs(
     repairs: list[Repair] = []
     scheduled: set[str] = set()
     for record in records:
-        name = _experiment_of(record.parameters) or record.name
+        name = record.experiment
         state = states.get(name, "unknown")
         if state == State.RUNNING or record.seconds_in_state < grace_seconds:
             continue
@@ -146,21 +141,6 @@ def find_repairs(
         if state in ENDED and is_tracked and (n := _unpublished(ledger, experiment.name)):
             repairs.append(Repair(experiment.name, f"{n} runs not in MLflow", "publish"))
     return repairs
-
-
-def _experiment_of(parameters: dict[str, Any]) -> str | None:
-    """Return the name of a flow run's experiment.
-
-    Return None if the parameters were written by another release and cannot be read.
-    """
-    if isinstance(name := parameters.get("name"), str):
-        return name
-    try:
-        config = experiment_config(upgrade_settings(parameters["config"]))
-        points = [Point(**point) for point in parameters.get("points") or []]
-        return first_plan(config, points).name
-    except (QuorumlabError, ValueError, TypeError, LookupError):
-        return None
 
 
 def _unpublished(ledger: Ledger, name: str) -> int:
@@ -236,7 +216,7 @@ def reconcile_workspace(
             return False
         from quorumlab.tasks.prefect.flow_run_states import was_cancelled
 
-        return was_cancelled(place, name, _experiment_of)
+        return was_cancelled(place, name)
 
     with opened(folder) as (_, ledger):
         repairs = find_repairs(ledger, records or (), grace_seconds, is_cancelled)
@@ -280,8 +260,7 @@ def _prefect_records(folder: Path) -> list[Record] | None:
         # The address comes only from Prefect's profile. `run` also ignores that address if the
         # server does not answer.
         return None
-    is_own = get_current_settings().api.url == address_of(folder, PREFECT)
-    return open_records(folder, is_own_server=is_own)
+    return open_records(folder)
 
 
 def publish_experiments(folder: Path, name: str | None, to: str | None, console: Console) -> None:

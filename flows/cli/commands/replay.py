@@ -164,7 +164,7 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
         RunContent.of_result(row.summary or {}, row.details, run_folder), head=row.ledger_head
     )
     new = _content_of(last)
-    if lacks_binding:  # release 0.1.0 did not store which results were infinite
+    if lacks_binding:  # such a run does not say which results were infinite
         old = replace(old, results=row.summary or {})
         new = replace(new, results=last.metrics)
     comparison = compare_contents(old, new, old_is_stored=True)

@@ -231,7 +231,7 @@ def _results_match_settings(
 ) -> bool:
     """Return whether the stored runs match the experiment's `ledger.detail` and project files.
 
-    Before 0.4.0, an experiment reused stored results without checking either.
+    A stored experiment may have reused results without checking either.
     """
     model = Provenance.of(stored_model(config.model))
     place = {"workspace": config.workspace}

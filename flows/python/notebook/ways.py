@@ -83,7 +83,7 @@ def way_to_the_runs(
     is_named = callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
     if not is_named or not (cells.has_defined(model) or cells.functions_in(model)):
         return _import_model(model, choices, passed, files)
-    # With objects among the parameters, a script is always copied, as in all earlier releases.
+    # With objects among the parameters, a script is always copied. Stored run keys depend on that.
     script = None if choices else ImportedScript.of(cells, model)
     if script is not None:
         return _ScriptWays(script, model, passed, place, files).chosen()

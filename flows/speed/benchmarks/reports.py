@@ -65,8 +65,7 @@ def newest_report(workspace: Path, cases: Sequence[Case]) -> Path | None:
 def cases_of(report: Mapping[str, Any]) -> set[str]:
     """Return the names of the cases in a report.
 
-    The set is empty for a report from the first release. That release measured benchmark suites,
-    which are not comparable with the current cases.
+    The set is empty for a stored report of a `suite`, whose rows are not comparable with cases.
     """
     return set() if "suite" in report else {row["name"] for row in report["results"]}
 

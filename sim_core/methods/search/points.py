@@ -101,7 +101,9 @@ class Search:
         """Return the points to try after these trials; fewer than `n` where no more are left."""
         sampler = self.config.optimise.sampler
         seed = self.config.optimise.seed
-        if seed is None:  # each as in the release that brought it
+        if (
+            seed is None
+        ):  # a stored search must find its trials again, so neither default may change
             root = self.config.experiment.seed
             seed = root if sampler == "auto" else derived_seed(root)
         rows = propose(self.space, self.aim, trials, n, seed, self.is_possible, sampler)

@@ -17,13 +17,8 @@ from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.files import reason_for, replace
 
-UNFINISHED = re.compile(
-    r"(.*/)?\.quorumlab-[a-z0-9_]{8}\.unfinished"
-    r"|\.(ledger|clean-up|summary|config|validation|runs|steps|report)\.(json|yaml|parquet|html)"
-    r"\.(?=.*[0-9_])(?=.*[a-z])[a-z0-9_]{8}"
-)
-"""The path of a file while `write_whole` writes it, and some names that it had up to release 0.5.0. If one
-of those has only letters or only digits at its end, it may be a user's, such as `.config.yaml.template`."""
+UNFINISHED = re.compile(r"(.*/)?\.quorumlab-[a-z0-9_]{8}\.unfinished")
+"""The path of a file while `write_whole` writes it."""
 OWN_NAME = re.compile(
     r"archive|benchmarks|checkpoints|deliveries|drivers|experiments|flow_runs|jobs|logs|mlartifacts"
     r"|prefect-ui|profiles|replaced|run_files|versions"

@@ -29,8 +29,7 @@ MAX_HASHED_BYTES = 2**20
 """Larger files of a library count by their size."""
 AGENTS = "quorumlab.mesa"
 """Stands for the source of `AnomalyModel`, the only part of quorumlab that is a library for models."""
-AGENTS_PACKAGES = ("sim_core.built_in.agents", "sim_core.models.anomaly")
-"""Where that source is today, and where it was until 0.5.0, which the model's Python may have."""
+AGENTS_PACKAGE = "sim_core.built_in.agents"
 AT_START = {
     name for name in sys.modules if name.startswith(("_", "pywin32_")) or name.endswith("customize")
 }
@@ -70,10 +69,9 @@ def library_versions() -> dict[str, str]:
             versions[name] = _version_of(name, place)
         elif name not in sys.modules and is_own_file(str(place)):  # a command would load it unseen
             versions[name] = _hash_of(place)
-    is_imported = any(f"quorumlab.{package}" in sys.modules for package in AGENTS_PACKAGES)
+    is_imported = f"quorumlab.{AGENTS_PACKAGE}" in sys.modules
     if (is_imported or AGENTS in copy().get("modules", ())) and (place := _place_of("quorumlab")):
-        today, before = (place.joinpath(*package.split(".")) for package in AGENTS_PACKAGES)
-        versions[AGENTS] = _hash_of(today if today.is_dir() else before)
+        versions[AGENTS] = _hash_of(place.joinpath(*AGENTS_PACKAGE.split(".")))
     return versions
 
 

@@ -40,7 +40,7 @@ def client(prefect_here):
         yield made
 
 
-def test_reconcile_corrects_only_its_own_flow_runs(client, prefect_api, tmp_path, monkeypatch):
+def test_reconcile_corrects_only_its_own_flow_runs(client, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     folder, quick = tmp_path / "workspace", [f"{key}={value}" for key, value in QUICK.items()]
 
@@ -61,14 +61,10 @@ def test_reconcile_corrects_only_its_own_flow_runs(client, prefect_api, tmp_path
 
     theirs = left_running()
     elsewhere = folder.rename(tmp_path / "on another machine")
-    ours, old, relative = left_running(), unlabelled(str(folder)), unlabelled("workspace")
-    runs = [ours, old, relative, theirs]
+    ours = left_running()
+    runs = [ours, unlabelled(str(folder)), theirs]
     assert corrected(folder) == [ours]
-    process = psutil.Process()
-    own = Service(PREFECT, process.pid, start_time(process), prefect_api, "", "")
-    write_services(Workspace(folder), [own])
-    assert corrected(folder) == [ours, old, relative]
-    assert corrected(elsewhere) == runs
+    assert corrected(elsewhere) == [ours, theirs]
 
 
 def test_reconcile_knows_the_experiment_of_a_form_and_leaves_a_night_its_verdict(client, tmp_path):
@@ -84,9 +80,9 @@ def test_reconcile_knows_the_experiment_of_a_form_and_leaves_a_night_its_verdict
     running("study", experiment="judged-now", experiment_is_done=True)
     running("sweep")
     (record,) = open_records(tmp_path)
-    assert (record.ids, record.parameters) == ((form,), {"name": "evening"})
+    assert (record.ids, record.experiment) == ((form,), "evening")
     client.set_flow_run_state(form, Cancelled(), force=True)
-    assert was_cancelled(tmp_path, "evening", lambda described: described.get("name"))
+    assert was_cancelled(tmp_path, "evening")
 
 
 def test_crash_detection_of_a_colleague_goes_on(client):

@@ -161,5 +161,5 @@ def test_schedule_fires(compose):
 @pytest.mark.usefixtures("compose")
 def test_dashboard_reads_the_ledger(page):
     dashboard = Dashboard(page, DASHBOARD)
-    page.goto(f"{DASHBOARD}/?experiment=shares")
+    page.goto(f"{DASHBOARD}/live?experiment=shares")
     expect(dashboard.page.get_by_text("8 of 8 runs finished")).to_be_visible()

@@ -1,12 +1,11 @@
 """The reading half needs the ledger alone, and hopeless experiments stop early."""
 
-import json
 from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
 
-from quorumlab import load, stages
+from quorumlab import load
 from quorumlab.flows.experiment import report_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import RunFailed
@@ -99,16 +98,6 @@ def test_finished_experiment_is_shown_with_its_warnings_after_the_code_changed(t
     results = load("walks", workspace=tmp_path)
     assert list(results.runs["run_id"]) == [record.run_id for record in first.results.records]
     assert results.warnings == [DOUBT]
-
-
-def test_users_flow_gets_metrics_that_json_can_write(tmp_path, model):
-    del model
-    run_experiment(config := walks(tmp_path, replicates=2), POINTS)
-    with open_session("walks", config) as session:
-        records = stages.read_results.fn(session, None).results.records
-    written = json.loads(json.dumps([record.metrics for record in records]))
-    runs = load("walks", workspace=tmp_path).runs
-    assert [each["position"] for each in written] == runs["position"].tolist()
 
 
 def test_publishing_leaves_alone_what_another_command_is_extending(tmp_path, model):

@@ -15,8 +15,8 @@ For example, `a=1,2,3 b=10,20` is a grid. So is any union of grids, since most o
 lines (`lines.py`). Fifty sampled points with their own values of `a` and `b` have no lines, and are
 scattered. Ten such points are too few for a regression, and have no layout.
 
-Swept points are distinguished from named points by their labels, because workspaces of released
-versions do not record how a point was made.
+Swept points are distinguished from named points by their labels, because the ledger does not
+record how a point was made.
 """
 
 from __future__ import annotations

@@ -68,7 +68,7 @@ def as_scenarios(points: Sequence[PointResult]) -> list[PointResult] | None:
 def _scenario_of(point: PointResult) -> str:
     """Return the name of a point's part.
 
-    In an experiment in which 0.8.0 has joined studies, the part `a_low` also represents the study `a`.
+    In a stored experiment of joined studies, the part `a_low` also represents the study `a`.
     """
     parts = point.parts
     return "+".join(

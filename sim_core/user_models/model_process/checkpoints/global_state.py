@@ -85,8 +85,6 @@ def path_of(route: Route) -> str:
 def set_variables(values: dict[Route, Any]) -> None:
     """Restore what `variables` returned."""
     for (module, *steps, name), value in values.items():
-        if _is_of_quorumlab(module):  # the checkpoints of 0.5.0 and earlier may have these
-            continue
         owner: Any = importlib.import_module(module)
         for step in steps:
             owner = owner[step] if isinstance(step, int) else _member(owner, step)

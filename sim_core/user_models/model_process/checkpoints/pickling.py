@@ -25,7 +25,7 @@ that neither saving nor loading needs a second copy of them in memory.
 A stored pickle names modules, classes and functions of this package, such as
 `quorumlab_worker.checkpoints.pickling._blank` and the classes in `reading`. It also holds the
 attributes of those classes, and of the stepper, by name. So these names are a stored format. If a
-module moves, `_todays_name` must lead to its new place. A new attribute needs a default for
+module moves, `_Unpickler.find_class` must lead to its new place. A new attribute needs a default for
 checkpoints that lack it. The stepper's class is not named, because only its attributes are saved.
 """
 
@@ -47,7 +47,6 @@ from functools import cache, partial
 from pathlib import PosixPath, PurePosixPath
 from typing import Any
 
-from ..protocol import PACKAGE_FOLDER
 from . import data_frames, idle_objects
 from .containers import expect_restorable
 from .iterators import ITERATOR_REDUCERS
@@ -55,7 +54,6 @@ from .obstacles import Obstacle, attributes_of, refused
 from .shared_memory import Copies
 from .spatial_index import SavedIndexes
 
-FOLDERS = ("calling", "reading", "checkpoints")
 FUNCTION_STATE = ("__defaults__", "__kwdefaults__", "__dict__", "__qualname__", "__module__")
 MIN_RAW_BYTES = 2**12
 """Arrays from this size on are written after the pickle. Pickle would keep a copy of each."""
@@ -106,22 +104,8 @@ class _Unpickler(pickle.Unpickler):
         self._file = file
 
     def find_class(self, module: str, name: str) -> Any:
-        found = super().find_class(_todays_name(module), name)
-        # A module is saved as a call with its name, which may be an earlier release's too.
-        if found is importlib.import_module:
-            return lambda saved, *more: found(_todays_name(saved), *more)
+        found = super().find_class(module, name)
         return partial(found, self._file) if found is _read_array else found
-
-
-def _todays_name(module: str) -> str:
-    """Return the present name of a module that a pickle names.
-
-    Up to 0.4.0, this package had no folders: `quorumlab_worker.report` is now
-    `quorumlab_worker.reading.report`.
-    """
-    package, _, own = module.partition(".")
-    folders = (f for f in FOLDERS if os.access(f"{PACKAGE_FOLDER}/{f}/{own}.py", os.F_OK))
-    return ".".join([package, *folders, own]) if package == "quorumlab_worker" else module
 
 
 def _read_array(file: Any, from_end: int, shape: Any, dtype: Any, order: str) -> Any:

@@ -53,7 +53,7 @@ def relocated(file: IO[bytes], then: Values, now: Values) -> Iterator[IO[bytes]]
     Raises:
         Unusable: a path cannot be corrected.
     """
-    parent = then.get("parent", now["parent"])  # 0.4.0 has not stored it
+    parent = then["parent"]
     project = now["root"][len(now["parent"]) :]
     if parent == now["parent"] or then["root"] != parent + project:
         yield io.BufferedReader(Relocated(file, then, now))

@@ -33,7 +33,6 @@ import inspect
 import io
 import json
 import random
-import stat
 import time
 import zlib
 from collections.abc import Callable, Iterator
@@ -62,7 +61,7 @@ from .relocation import place, relocated
 from .spatial_index import refusing_emptied
 
 FORMAT = 3
-"""That of 0.8.0 and later. Earlier snapshots may lack state, so their runs start over."""
+"""Snapshots of another format may lack state, so their runs start over."""
 CHECKED_STEPS = 3
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
@@ -82,7 +81,7 @@ OTHER_SURROUNDINGS = Obstacle(
     "Make it before the first step.",
 ).warning(())
 STEPPER = "driver"
-"""The key of the stepper's attributes in a state. The checkpoints of all releases have this text."""
+"""The key of the stepper's attributes in a state. Stored checkpoints have this text."""
 OF_THE_STEPPER = ("length", "report", "members", "changed")
 """The stepper's attributes that are kept beside the bytes of a model that saves itself."""
 MAX_NAMED_SETS = 3
@@ -352,10 +351,7 @@ def _loaded(file: IO[bytes]) -> Values:
 
 
 def _restore(stepper: Stepper, state: Values) -> None:
-    files = state.get("files", {})  # a checkpoint of 0.2.0 has only these
-    written.restore(
-        state.get("changes") or {n: (stat.S_IFREG | 0o644, c) for n, c in files.items()}
-    )
+    written.restore(state["changes"])
     opened.written.update(state["written"])
     vars(stepper).update(state[STEPPER])
     if "saved" in state:

@@ -175,7 +175,7 @@ def _model_table(collector: Any, every: int) -> Table:
         steps: Sequence[Any] = range(n)
     elif len(noted) >= n:  # the model may have dropped a warm-up
         steps = noted[len(noted) - n :]
-    else:  # a checkpoint of 0.3.0 has no notes, but may have one row for each step
+    else:  # a subclass with its own `collect` has added rows unseen, perhaps one for each step
         n_before = n - len(noted)
         is_regular = noted[0] in (n_before, n_before + 1)
         steps = [noted[0] + k if is_regular else None for k in range(-n_before, 0)] + noted

@@ -351,7 +351,7 @@ def _counted(leaves: Leaves, path: tuple[str, ...], counted: _Counted) -> Leaves
 
 def _leaves_of_fields(fields: list[tuple[Any, Any]], path: tuple[str, ...]) -> Leaves:
     for key, part in fields:
-        # Users' scripts know a number at the top level by its key as Python prints it.
+        # Stored hashes cover the name of a number at the top level: its key as Python prints it.
         is_nested = isinstance(key, tuple) and (bool(path) or number_of(part) is None)
         name = ".".join(map(str, key)) if is_nested else str(key)
         yield from _leaves(part, (*path, name))

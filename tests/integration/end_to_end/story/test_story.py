@@ -78,7 +78,7 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     page.goto("about:blank")  # or a request of Prefect's page would count as the dashboard's
     # The login to Prefect counts for the dashboard too.
     dashboard = Dashboard(page, services.entries["dashboard"]["address"])
-    page.goto(f"{dashboard.address}/?experiment=Two-quotas")
+    page.goto(f"{dashboard.address}/live?experiment=Two-quotas")
     expect(page.get_by_text("60 of 60 runs finished")).to_be_visible()
     assert dashboard.foreign == []
     deployments = {

@@ -88,6 +88,8 @@ def test_dashboard_shows_the_workspace(services: Program, page: Page) -> None:
     dashboard = Dashboard(page, Services(services, ()).link(DASHBOARD))
     for title in TITLES:
         dashboard.open(title)
-    page.goto(f"{dashboard.address}/?experiment=quickstart")  # the newest may be a scheduled one
+    page.goto(
+        f"{dashboard.address}/live?experiment=quickstart"
+    )  # the newest may be a scheduled one
     expect(page.get_by_text("40 of 40 runs finished")).to_be_visible()
     assert dashboard.foreign == []

@@ -88,7 +88,7 @@ def test_finished_experiments_pass_every_command(unpack, archive):
             old.call("publish", name)
             client = MlflowClient(f"sqlite:///{old.folder / 'mlflow.db'}")
             point = client.get_run(summary(old, name)["points"][0]["mlflow_run_id"])
-            assert point.data.metrics[metric] == pytest.approx(average)
+            assert point.data.metrics[f"Outcome/{metric}"] == pytest.approx(average)
             assert point.info.artifact_uri.startswith(old.folder.as_uri())
         expect_numbers(table := quorumlab.load(name, workspace=old.folder).runs, runs)
         assert table["model_seed"][0] == (996108454 if metric == "wait" else runs[0]["seed"])

@@ -103,7 +103,7 @@ def leave_files(folder: Path) -> list[Path]:
     left = [
         folder / "checkpoints" / f"{'ab' * 12}-00000010-1.ckpt",
         folder / "checkpoints" / f".{'ab' * 12}-00000010-1.ckpt.tmp",
-        folder / "experiments" / "small" / ".summary.json.ab12_xyz",
+        folder / "experiments" / "small" / ".quorumlab-ab12_xyz.unfinished",
     ]
     for path in left:
         path.write_bytes(bytes(1000))
@@ -123,7 +123,7 @@ def test_cleaned_workspace_verifies_replays_and_resumes(folder: Path) -> None:
         assert [verify_run(ledger, row) for row in ledger.runs_of("small")] == [None, None]
     assert call("replay", next(iter(before))[:12], "--workspace", str(folder)).code == 0
     longer = run_inline(folder, *SMALL, "simulation.steps=40")
-    assert {record.resumed_from_step for record in longer.findings.records} == {STEPS}
+    assert {record.resumed_from_step for record in longer.results.records} == {STEPS}
     assert heads(folder) == expected_heads("simulation.steps=40")
 
 
@@ -135,7 +135,7 @@ def test_interrupted_run_goes_on_after_a_clean_up(folder: Path) -> None:
         newest = CheckpointFolder(folder / "checkpoints").read(claim.checkpoints[0])
         ledger.commit(claim, next(simulate(spec, newest)))
     clean(folder)
-    found = run_inline(folder, *longer).findings.records
+    found = run_inline(folder, *longer).results.records
     assert sorted(record.resumed_from_step for record in found) == [STEPS, 40]
     assert heads(folder) == expected_heads("simulation.steps=50")
 
@@ -151,7 +151,7 @@ def test_dry_run_changes_nothing(folder: Path) -> None:
 def test_files_of_the_user_and_new_ones_stay(folder: Path) -> None:
     place = folder / "experiments" / "small"
     mine = [place / name for name in (".env.template", ".config.yaml.template", ".notes.ab12_xyz")]
-    unfinished = place / ".summary.json.ab12_xyz"
+    unfinished = place / ".quorumlab-ab12_xyz.unfinished"
     for path in (*mine, unfinished):
         path.write_text("half")
     clean(folder)

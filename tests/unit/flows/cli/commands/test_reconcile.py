@@ -27,7 +27,7 @@ from quorumlab.tasks.prefect.flow_run_states import Record
 from tests.support.commands.inline import run_inline
 from tests.support.ledger.ledger_tools import leave_unfinished
 
-RECORD = Record((), "left", "RUNNING", {}, is_deployed=False, seconds_in_state=GRACE_SECONDS)
+RECORD = Record((), "left", "RUNNING", is_deployed=False, seconds_in_state=GRACE_SECONDS)
 DEPLOYED, CRASHED = replace(RECORD, is_deployed=True), replace(RECORD, state="CRASHED")
 
 
