@@ -33,7 +33,7 @@ ABOUT_OMISSIONS = frozenset(
     (
         *("cells-not-numbers", "data-set-ended", "from-attributes", "many-numbers", "not-kept"),
         *("only-agents", "only-categories", "second-recorder", "unknown-title", "units-differ"),
-        "own-tracking",
+        *("mesa-name-missing", "own-tracking"),
     )
 )
 """The codes of what is left out of the results."""

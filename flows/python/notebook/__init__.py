@@ -25,7 +25,7 @@ A model from a script is copied only if importing the script would give a differ
 4. `definitions.py` writes these definitions, and `values.py` writes the current values of the
    variables that they read. Random generators are the exception: `definitions.py` writes code that
    creates a new generator for each run. `module_parts.py` finds the objects that belong to another
-   module and must keep their identity. `set_up.py` adds the settings that a script has made in
+   module and must keep their identity. `set_up.py` adds the settings that the caller has made in
    other modules.
 5. `draft.py` executes each statement as soon as it is added to the model file, and `outline.py`
    compares the copy with the original. If they differ, the model is rejected.

@@ -164,6 +164,17 @@ class Cells:
         blocks = [*map(parsed, self._texts), *(self.script.called if self.script else ())]
         return [node for block in blocks for node in statements_in(block, FUNCTIONS)]
 
+    @cached_property
+    def ahead(self) -> set[ast.AST]:
+        """The statements that have not been executed, because they follow the running call."""
+        if self.script:
+            return self.script.ahead
+        frame = next((each for each in self.frames if each.f_locals is self.variables), None)
+        if frame is None or "_ih" not in self.variables or self._texts[-1] in self._texts[:-1]:
+            return set()
+        later = [node for node in self.blocks[-1] if node.lineno > frame.f_lineno]
+        return {part for node in later for part in ast.walk(node)}
+
     @property
     def blocks(self) -> list[list[ast.stmt]]:
         """The statements of each cell, in the order in which the cells were executed."""

@@ -189,7 +189,7 @@ class ImportedScript:
             descriptions.append("any variable")
         if ARGUMENTS & words_in(self._run_by_import) and len(sys.argv) > 1:
             descriptions.append("its command line")
-        set_up = SetUp(self.cells, self.script, self._modules)
+        set_up = SetUp(self.cells, self._modules)
         settings = (n for n in (*set_up.carried, *set_up.left_out) if n in script_nodes)
         return descriptions + [
             f"`{text}`" for text in map(ast.unparse, settings) if not text.startswith(ONLY_MESSAGES)

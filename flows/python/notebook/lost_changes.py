@@ -101,7 +101,7 @@ def lost_changes(
         cells: The notebook or script to search.
         modules: The modules that the runs import.
         passed: The objects that are passed as parameters. Changes to them do reach the runs.
-        set_up: The settings that the script has made in other modules. The model file repeats some
+        set_up: The settings that the caller has made in other modules. The model file repeats some
             of these settings.
         aliases: The result of `aliases_changed`.
         copied: The IDs of the objects whose current contents are in the model file. Changes to them
@@ -114,9 +114,8 @@ def lost_changes(
             dict.fromkeys(map(id, [source.module, *members]), source.module.__name__) | module_by_id
         )
     last_changes: dict[str, ast.AST] = {}
-    ahead = cells.script.ahead if cells.script else set()
     for statement in cells.executed:
-        if statement in ahead:
+        if statement in cells.ahead:
             continue
         if set_up is not None and statement in set_up.carried:
             continue

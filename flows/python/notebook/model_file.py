@@ -172,7 +172,7 @@ def model_file(
         # The first draft shows which values are shared, and which modules the model uses.
         writer, name, lookups = write_draft(ModuleParts(cells, ()))
         modules = _with_imports(writer.draft.modules | ({home.__name__} if home else set()))
-        set_up = SetUp(cells, cells.script, modules) if cells.script and model else None
+        set_up = SetUp(cells, modules) if model else None
         parts = ModuleParts(cells, modules)
         aliases = aliases_changed(cells, parts) if model else []
         changed_parts = [alias.value for alias in aliases if parts.place_of(alias.value)]

@@ -6,10 +6,15 @@ on if nothing is amiss, and none needs a restart of the kernel.
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Sequence
+from pathlib import Path
 
+from quorumlab.flows.python.model_objects import model_text
 from quorumlab.flows.python.notebook.lost_changes import LostChange
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
 
 GUARD = '`if __name__ == "__main__":`'
@@ -35,6 +40,17 @@ def refusal_of_guarded_code(program: str, file: str, names: Sequence[str]) -> Co
     )
 
 
+def refusal_of_library_settings(statements: Sequence[ast.AST], model: object) -> ConfigurationError:
+    """Return the error for an imported model whose libraries the caller has configured."""
+    lines = " and ".join(f"`{LostChange(statement, '').line}`" for statement in statements)
+    path, _, name = str(model_text(model)).rpartition(":")
+    file = relative_name(Path(path), project_folder())
+    return ConfigurationError(
+        f"{lines} would not reach the runs, which import {file} again",
+        advice=f'If the model needs that, add it to {file}. In either case, pass model="{file}:{name}"',
+    )
+
+
 def refusal_of_lost_changes(
     changes: Sequence[LostChange], *, is_script: bool
 ) -> ConfigurationError:
@@ -47,6 +63,8 @@ def refusal_of_lost_changes(
     advice = "If the model needs that, do it inside the model"
     if is_script:
         advice += ". Then remove it here, or move it after the experiment"
+    elif not modules:
+        advice = "Make that call again with literal values, at the top level of a cell"
     else:
         reloads = "".join(f"; importlib.reload({module})" for module in modules)
         advice += (

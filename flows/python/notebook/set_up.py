@@ -1,4 +1,4 @@
-"""Copy the settings that a script has made in other modules into the model file.
+"""Copy the settings that a script or a notebook has made in other modules into the model file.
 
 A model's variables are copied by value. But the model also depends on lines such as these, which
 leave no trace in the script's variables:
@@ -8,9 +8,11 @@ leave no trace in the script's variables:
     import my_environments           # never used by name, so imported for a side effect
 
 These lines come first in the model file, in the script's order, because a module may read earlier
-settings while it is being imported. None of the lines is executed again in this process. Notebooks
-are not handled like this, because cells run in any order and modules are reloaded between them.
-`lost_changes` reports the settings that are not copied.
+settings while it is being imported. None of the lines is executed again in this process.
+
+Of a notebook, only the settings of libraries are copied, and of each only the latest statement. Its
+cells run many times, and the user's own modules are reloaded between them. `lost_changes` reports the
+settings that are not copied.
 """
 
 from __future__ import annotations
@@ -22,13 +24,13 @@ from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from functools import cached_property, reduce
+from itertools import chain
 from pathlib import PurePath
 from types import ModuleType
 
-from quorumlab.flows.python.imported.sources import DEFINITIONS, is_own
+from quorumlab.flows.python.imported.sources import DEFINITIONS, is_own, sources_of
 from quorumlab.flows.python.notebook.cells import Cells
 from quorumlab.flows.python.notebook.definitions import Definitions, refusing
-from quorumlab.flows.python.notebook.script import Script
 from quorumlab.sim_core.text.messages import shortened
 
 SETTING = re.compile(r"\.(set|use$|enable|disable|register)|config|filter", re.IGNORECASE)
@@ -44,19 +46,21 @@ FELT_EVERYWHERE = frozenset({"sys", "os", "warnings", "logging", "decimal", "num
 """Packages whose settings can affect a model that does not import them."""
 CHANGING_METHODS = ("update", "append", "extend", "insert", "add", "remove", "pop", "clear")
 ONLY_DISPLAY = re.compile(
-    r"(matplotlib|seaborn)\.|numpy\.set_printoptions|pandas\.set_option\('display"
+    r"(matplotlib|seaborn)\.|numpy\.set_printoptions"
+    r"|pandas\.(set_option\('|options\.)(display|mode\.chained_assignment)"
 )
-"""Matches the calls that the runs can do without, by their full name and their arguments."""
+"""Matches the settings that the runs can do without, by their full name and their arguments."""
 ONLY_MESSAGES = ("logging.", "warnings.")
+ONLY_ERRORS = ("numpy.seterr", "sys.")
+"""Settings that decide whether a run fails, and leave its numbers alone."""
 IMMUTABLE = (type(None), int, float, complex, str, bytes, range, PurePath)
 
 
 @dataclass
 class SetUp:
-    """A script's statements that configure the modules used by the model."""
+    """The caller's statements that configure the modules used by the model."""
 
     cells: Cells
-    script: Script
     modules: Collection[str]
     """The names of the modules that the model imports, directly or through the user's other
     modules."""
@@ -70,14 +74,24 @@ class SetUp:
     values are expected to differ from those in the modules' files."""
 
     def __post_init__(self) -> None:
-        for node in self.cells.executed:
+        for node in self._statements:
             if self._targets_of(node) or self._is_only_for_effect(node):
                 self.carried.append(node)
             elif name := self._setting_called_by(node):
                 if self._can_repeat(node, name):
                     self.carried.append(node)
-                elif node not in self.script.ahead and _may_change_numbers(node, name):
+                elif node not in self.cells.ahead and _may_change_numbers(node, name):
                     self.left_out.append(node)
+
+    @cached_property
+    def of_libraries(self) -> dict[tuple[str, ...], ast.AST]:
+        """The latest statement for each setting of a library that may change a run's numbers."""
+        latest: dict[tuple[str, ...], ast.AST] = {}
+        for node in self.cells.executed:
+            if node not in self.cells.ahead and (setting := self._library_setting_of(node)):
+                latest.pop(setting, None)
+                latest[setting] = node
+        return latest
 
     def write(self, writer: Definitions) -> None:
         """Add the statements in `carried` to a draft of the model file. The draft must be empty.
@@ -86,7 +100,7 @@ class SetUp:
             ConfigurationError: A value cannot be copied.
         """
         earlier_imports: list[ast.AST] = []
-        for node in self.cells.executed:
+        for node in self._statements:
             if node in self.carried:
                 writer.draft.add_to_head([*map(ast.unparse, earlier_imports)])
                 earlier_imports.clear()
@@ -97,6 +111,31 @@ class SetUp:
                     name for name in self._imported_by(node) if self._is_in_user_module(name)
                 )
                 earlier_imports += [ast.Import([ast.alias(name, "_")]) for name in user_modules]
+
+    @property
+    def _statements(self) -> list[ast.AST]:
+        return self.cells.executed if self.cells.script else list(self.of_libraries.values())
+
+    def _library_setting_of(self, node: ast.AST) -> tuple[str, ...]:
+        """Return what tells a library's setting from the others, or nothing for any other statement.
+
+        The runs inherit `os.environ`, so that is no such setting.
+        """
+        match node:
+            case ast.Expr(ast.Call(_, arguments, keywords)) if name := self._setting_called_by(
+                node
+            ):
+                if not all(map(self._is_fixed, _names_in_arguments(node))):
+                    return ()  # it computes something from the caller's data
+                # All arguments but the last name an option, as in `config.update("x64", True)`.
+                details = [*map(ast.unparse, arguments[:-1]), *(str(each.arg) for each in keywords)]
+            case _ if targets := self._targets_of(node):
+                name = self._full_name(targets[0]) or ""
+                details = []
+            case _:
+                return ()
+        is_of_library = not name.startswith("os.") and not self._is_in_user_module(name)
+        return (name, *details) if is_of_library and _may_change_numbers(node, name) else ()
 
     def _texts_of(self, node: ast.AST, writer: Definitions) -> list[str]:
         """Return the source that reproduces a statement.
@@ -196,11 +235,13 @@ class SetUp:
         return None if is_about_data else name
 
     def _can_repeat(self, node: ast.AST, name: str) -> bool:
-        if name.startswith("logging.") and node not in self.script.imported:
+        script = self.cells.script
+        if script and name.startswith("logging.") and node not in script.imported:
             return False  # the runs would write to the script's own log
-        names = _names_in(node)
+        names = _names_in_arguments(node)
         is_known = all(self._is_fixed(name) and self._n_bindings[name] <= 1 for name in names)
-        return is_known and node in self.script.passed
+        blocks = [script.passed] if script else self.cells.blocks
+        return is_known and any(node in block for block in blocks)
 
     def _is_fixed(self, name: str) -> bool:
         """Return whether a name is a builtin, or refers to something that a call cannot modify."""
@@ -211,13 +252,14 @@ class SetUp:
 
     def _is_only_for_effect(self, node: ast.AST) -> bool:
         """Return whether a statement imports a non-standard module that the script never uses."""
-        if not isinstance(node, ast.Import) or node not in self.script.imported:
+        script = self.cells.script
+        if not (script and isinstance(node, ast.Import) and node in script.imported):
             return False
         first, *others = node.names
         package = first.name.partition(".")[0]
         if others or first.asname or package in sys.stdlib_module_names or package == "quorumlab":
             return False
-        return package not in _names_in(self.script.tree)
+        return package not in _names_in(script.tree)
 
     def _full_name(self, node: ast.expr) -> str | None:
         """Return an expression's full name, such as `numpy.seterr`, if it can affect the model."""
@@ -277,13 +319,28 @@ class SetUp:
 
     @cached_property
     def _n_bindings(self) -> Counter[str]:
-        """How often the script binds each name, in any scope. Imports do not count."""
-        nodes = list(ast.walk(self.script.tree))
+        """How many places in the caller's code bind each name, in any scope. Imports do not count."""
+        script = self.cells.script
+        statements = script.tree.body if script else chain.from_iterable(self.cells.blocks)
+        nodes = {node for statement in statements for node in ast.walk(statement)}
         stored = (n for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
         counts = Counter(node.id for node in stored)
         counts.update(node.arg for node in nodes if isinstance(node, ast.arg))
         counts.update(node.name for node in nodes if isinstance(node, DEFINITIONS))
         return counts
+
+
+def settings_missed_by(module: ModuleType, cells: Cells) -> list[ast.AST]:
+    """Return the caller's settings of the libraries that a model's module imports."""
+    sources = sources_of(module) if is_own(module) else []
+    imports = {name for source in sources for name in source.imports()}
+    set_up = SetUp(cells, imports)
+    packages = {name.partition(".")[0] for name in imports}
+    return [
+        node
+        for (name, *_), node in set_up.of_libraries.items()
+        if name.partition(".")[0] in packages and not name.startswith(ONLY_ERRORS)
+    ]
 
 
 def _may_change_numbers(call: ast.AST, name: str) -> bool:
@@ -293,3 +350,9 @@ def _may_change_numbers(call: ast.AST, name: str) -> bool:
 
 def _names_in(node: ast.AST) -> list[str]:
     return [part.id for part in ast.walk(node) if isinstance(part, ast.Name)]
+
+
+def _names_in_arguments(statement: ast.AST) -> list[str]:
+    """Return the names that a statement of one call passes to its function."""
+    call = next(part for part in ast.walk(statement) if isinstance(part, ast.Call))
+    return [name for argument in (*call.args, *call.keywords) for name in _names_in(argument)]

@@ -43,8 +43,10 @@ from quorumlab.flows.python.notebook.model_file import (
 from quorumlab.flows.python.notebook.refusals import (
     refusal_of_guarded_code,
     refusal_of_left_state,
+    refusal_of_library_settings,
     refusal_of_lost_changes,
 )
+from quorumlab.flows.python.notebook.set_up import settings_missed_by
 from quorumlab.sim_core.errors import ConfigurationError, FileWriteError
 from quorumlab.sim_core.text.messages import listed
 
@@ -96,6 +98,8 @@ def _import_model(model: Any, choices: Choices, passed: Sequence[object], files:
     module = sys.modules.get(getattr(model, "__module__", ""))
     lost = lost_changes(Cells.of(), [module] if module else [], [model, *passed])
     _expect_no_lost_change(lost, model=None)
+    if module and (settings := settings_missed_by(module, Cells.of())):
+        raise refusal_of_library_settings(settings, model)
     if choices:
         file = model_file(_title_of(model), None, choices, passed, module)
         _expect_no_lost_change(file.lost, model=None)

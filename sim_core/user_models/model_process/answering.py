@@ -54,7 +54,7 @@ def finish_and_exit(
     has_ended = wait_for_threads()
     end_program()
     if not has_ended and "warnings" in last:
-        last["warnings"].append(THREAD_STOPPED)
+        last = {"error": THREAD_STOPPED, "own_variables": opened.own_variables()}
     if "opened" in last:
         last["opened"] = opened.report()
     if not has_ended or files_being_written() <= before:

@@ -4,7 +4,7 @@ Many models never close their files, and rely on Python's shutdown to write the 
 can take longer than a quick run, so a run's fork leaves with `os._exit` where it can. Before that,
 `server.answer_and_exit` does the parts of the shutdown that a model may rely on:
 
-1. It waits for the model's threads, for `THREAD_SECONDS` at most.
+1. It waits for the model's threads, for `THREAD_SECONDS` at most. After that, the run fails.
 2. It runs the exit handlers, flushes Python's open files, and frees the model's objects.
 3. It looks whether the run has left a file open for writing. Compiled code may still hold data for
    such a file, so only then does the full shutdown take place.
@@ -22,15 +22,13 @@ import sys
 import weakref
 from typing import Any
 
-from .protocol import doubt
 from .system.descriptors import descriptors_being_written
 from .system.processes import join_threads
 
 THREAD_SECONDS = 5
-THREAD_STOPPED = doubt(
-    "thread-stopped",
-    f"A thread of the model was still running {THREAD_SECONDS} s after its run, and was stopped",
-    advice="Join it in the model, or make it a daemon.",
+THREAD_STOPPED = (
+    f"a thread of the model was still running {THREAD_SECONDS} s after its run, so its work may be "
+    "incomplete. Join it in the model, or make it a daemon if the run does not need it"
 )
 BUFFERED = frozenset((io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom))
 Files = set[tuple[int, int]]

@@ -218,7 +218,7 @@ class Collector:
             hides_own_step(self.model)
             and mesa_count(self.model) in numbers_of(self.current).values()
         ):
-            self.report.warn(step_is_hidden(self.name))
+            raise step_is_hidden(self.name)
         folder = "" if self.name == "datacollector" else f"{self.name}."
         for prefix, names, rows in _agent_tables(self.current):
             self._keep(f"{folder}{prefix}agents", ["Step", "AgentID", *names], rows)

@@ -66,10 +66,9 @@ def hides_own_step(model: Any) -> bool:
     return is_wrapped and "_user_step" not in own
 
 
-def step_is_hidden(label: str) -> Values:
-    """Return the warning for a collector of such a model."""
-    text = _missing("_user_step", "the model of {subject}")
-    return doubt("mesa-name-missing", text, [label], ADVICE)
+def step_is_hidden(label: str) -> Unusable:
+    """Return the error for a collector of such a model."""
+    return Unusable(f"{_missing('_user_step', f'the model of {label}')}. {ADVICE}")
 
 
 def _missing(name: str, label: str) -> str:

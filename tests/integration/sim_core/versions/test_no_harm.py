@@ -258,20 +258,17 @@ def test_link_that_leads_back_into_the_project_leads_into_the_copy(project, targ
     assert list(contents("workspace/replaced").values()) == [b"precious"]
 
 
-def test_exit_handler_of_the_import_runs_and_an_endless_thread_is_named():
-    write(
-        {
-            "m.py": """
-        import atexit, threading
-        atexit.register(lambda: open("last.txt", "w").write("end"))
-        def f():
-            threading.Timer(600, print).start()
-            return 1
-    """
-        }
-    )
-    assert "still running" in run("m.py:f").results.warnings[0]
+def test_exit_handler_of_the_import_runs():
+    handler = "import atexit\natexit.register(lambda: open('last.txt', 'w').write('end'))"
+    write({"m.py": f"{handler}\ndef f(): return 1"})
+    run("m.py:f")
     assert Path("last.txt").read_text() == "end"
+
+
+def test_run_fails_if_its_thread_would_be_cut_off():
+    write({"m.py": "import threading\ndef f():\n threading.Timer(600, print).start()\n return 1"})
+    done = call("run", "--model", "m.py:f", "experiment.replicates=1", *SETTINGS)
+    assert (done.code, "make it a daemon" in " ".join((done.out + done.err).split())) == (1, True)
 
 
 def test_private_file_that_a_run_only_touches_stays_out_of_the_workspace():

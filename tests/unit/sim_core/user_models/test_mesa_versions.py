@@ -82,20 +82,24 @@ def test_missing_records_cost_a_warning_if_they_have_reporters(
 @pytest.mark.parametrize(
     ("reporter", "missing", "expected"),
     [
-        ("steps", ["_user_step"], ["log"]),
-        ("steps", [], []),
-        ("steps", ["_user_step", "step"], []),  # as in Mesa 2
-        ("size", ["_user_step"], []),
+        ("steps", ["_user_step"], None),
+        ("steps", [], 1),
+        ("steps", ["_user_step", "step"], 1),  # as in Mesa 2
+        ("size", ["_user_step"], 7),
     ],
 )
-def test_hidden_step_costs_a_warning_if_the_count_is_reported(reporter, missing, expected):
+def test_hidden_step_is_refused_if_the_count_is_reported(reporter, missing, expected):
     model, report = mesa.Model(), Report()
     model.size, log = 7, mesa.DataCollector({"x": reporter})
     model.step()
     for name in missing:
         delattr(model, name)
-    Collector("log", log, model, report).final(may_read_again=True)
-    assert subjects(report, "mesa-name-missing") == expected
+    collector = Collector("log", log, model, report)
+    if expected is None:
+        with pytest.raises(Unusable, match="has no `_user_step`"):
+            collector.final(may_read_again=True)
+    else:
+        assert collector.final(may_read_again=True) == {"x": expected}
 
 
 def test_reading_again_adds_nothing_to_a_list_of_steps_with_any_name():
