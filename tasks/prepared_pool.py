@@ -17,7 +17,6 @@ from __future__ import annotations
 
 import atexit
 import gc
-import logging
 import queue
 from collections.abc import Callable
 from contextlib import suppress
@@ -25,12 +24,13 @@ from pathlib import Path
 from typing import Any, ParamSpec, TypeVar, cast
 
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.sim_core.system.machine.processes import lower_priority
 from quorumlab.tasks.child_process import ChildProcess, from_parent
 from quorumlab.tasks.fork_servers import fork_server
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 NICE = 5
 """The helpers' nice value. With it, a run gets three times as much CPU time as a helper gets.
 

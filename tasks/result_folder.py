@@ -24,7 +24,6 @@ from __future__ import annotations
 
 import errno
 import json
-import logging
 import os
 import re
 import shutil
@@ -39,11 +38,12 @@ from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.earlier.result_files import earlier_results
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, asking_before_writing
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.files import rename
 from quorumlab.sim_core.system.machine.paths import relative_name
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 RECORD = ".written"
 """The file with a line of hash and name for everything that quorumlab has written into the folder."""
 LINE = re.compile(

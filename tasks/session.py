@@ -6,7 +6,6 @@ returns its results, and never stores them in the session.
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
@@ -30,12 +29,13 @@ from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry
 from quorumlab.tasks.outcome import Outcome
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 # The titles of `Session.pages`.
 REPORT = "Report"
 IN_PREFECT = "Prefect"

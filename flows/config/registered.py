@@ -13,7 +13,6 @@ a whole configuration. The flows in `flows/deployed/` call both, and `model_form
 
 from __future__ import annotations
 
-import logging
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -41,6 +40,7 @@ from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.messages import expect_known, shown
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP
 from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
@@ -50,7 +50,7 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.signatures import names_of, paths
 from quorumlab.sim_core.versions.store import version_of
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
 """If a parameter has no list of choices, a string from a form must match this pattern."""
 FROM_FORMS = {

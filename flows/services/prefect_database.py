@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import os
 import shutil
 import sqlite3
@@ -15,9 +14,10 @@ from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file, sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import kept_template
 from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.paths import sqlite_uri
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
 DRIVER = "sqlite+aiosqlite"
 TEMPLATE = Path(sys.prefix) / "prefect.db"

@@ -8,7 +8,6 @@ database, and has a time limit.
 
 from __future__ import annotations
 
-import logging
 import os
 import shutil
 import sqlite3
@@ -49,12 +48,13 @@ from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.ledger.tables import HEAD
 from quorumlab.sim_core.system.extras import expect_installed
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
 from quorumlab.sim_core.system.machine.paths import sqlite_uri
 from quorumlab.sim_core.text.infinity import with_raw_infinity
 from quorumlab.sim_core.text.messages import shortened
 
-LOG = logging.getLogger("quorumlab.ledger")
+LOG = BothLoggers("quorumlab.ledger")
 URL_VARIABLE = "QUORUMLAB_LEDGER_URL"
 OPERATIONS = {
     **dict.fromkeys(("SELECT", "WITH"), "ledger.read"),

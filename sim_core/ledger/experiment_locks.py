@@ -21,7 +21,6 @@ SQLite ledger.
 from __future__ import annotations
 
 import hashlib
-import logging
 import os
 import threading
 import time
@@ -34,9 +33,10 @@ from sqlalchemy import Connection, Engine
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.exc import TimeoutError as PoolTimeout
 
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.locks import lock, try_lock, unlock
 
-LOG = logging.getLogger("quorumlab.ledger")
+LOG = BothLoggers("quorumlab.ledger")
 FOLDER = "drivers"
 POLL_SECONDS = 0.5
 """Time between two checks that PostgreSQL still has a command's locks."""

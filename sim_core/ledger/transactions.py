@@ -36,9 +36,10 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.ledger.engine import MAX_REASON, watch_queries
 from quorumlab.sim_core.ledger.operations import Operations
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.messages import shortened
 
-LOG = logging.getLogger("quorumlab.ledger")
+LOG = BothLoggers("quorumlab.ledger")
 FIRST_WAIT_SECONDS = 0.1
 MAX_WAIT_SECONDS = 10.0
 FAILURES = (DBAPIError, PoolTimeout, UnicodeDecodeError)

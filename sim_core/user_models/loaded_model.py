@@ -20,7 +20,6 @@ longer than its process, and `pool.py` keeps it between runs.
 from __future__ import annotations
 
 import json
-import logging
 import os
 import socket
 import time
@@ -32,6 +31,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.details import Details
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.paths import as_local, is_path, relative_name
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.text.doubts import Doubt
@@ -67,7 +67,7 @@ from quorumlab.sim_core.versions.written import WrittenFiles
 if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.spare import Spare
 
-log = logging.getLogger(__name__)
+log = BothLoggers(__name__)
 MAX_CALLS = 100
 SPARES: dict[Hashable, Spare] = {}
 """Processes that wait for the next `LoadedModel` with their key."""

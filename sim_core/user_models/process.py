@@ -19,7 +19,6 @@ It would otherwise go on answering, and the next run would take those answers fo
 from __future__ import annotations
 
 import json
-import logging
 import os
 import shlex
 import shutil
@@ -38,6 +37,7 @@ import psutil
 
 from quorumlab.sim_core.errors import ModelFailed, RunFailed
 from quorumlab.sim_core.model_interface.evidence import Look
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.pipes import PipeReader
 from quorumlab.sim_core.system.machine.processes import (
@@ -67,7 +67,7 @@ from quorumlab.sim_core.user_models.secret_values import Secrets
 from quorumlab.sim_core.user_models.shared_libraries import ForkedModel, LibraryServer
 from quorumlab.sim_core.user_models.stacks import stack_below
 
-log = logging.getLogger(__name__)
+log = BothLoggers(__name__)
 WORKER = Path(__file__).with_name("model_process") / "__main__.py"
 POLL_SECONDS = 0.5
 """Interval between time and memory checks while waiting for the model."""

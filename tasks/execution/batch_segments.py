@@ -21,7 +21,6 @@ shown 50 steps, and the ledger has at least those 50 steps.
 
 from __future__ import annotations
 
-import logging
 from collections import deque
 from collections.abc import Sequence
 from concurrent.futures import Future
@@ -37,12 +36,13 @@ from quorumlab.sim_core.runs.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.monitoring.logs import about_run
 
-LOG = logging.getLogger("quorumlab.runs")
+LOG = BothLoggers("quorumlab.runs")
 
 
 class BatchSegments:

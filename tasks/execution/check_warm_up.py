@@ -23,7 +23,6 @@ verdict.
 
 from __future__ import annotations
 
-import logging
 from collections import defaultdict
 from collections.abc import Mapping
 from contextlib import closing
@@ -41,12 +40,13 @@ from quorumlab.sim_core.runs.same_run import Difference, Part, RunContent, compa
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.warm_up_verdict import DIFFERS, UNCHECKED, Finding, Verdict
 
-LOG = logging.getLogger("quorumlab.runs")
+LOG = BothLoggers("quorumlab.runs")
 NOTE_SECONDS = 5.0
 """If a check takes longer than this, the user gets a note, since a check shows no progress."""
 CHECKING = "checking the saved warm-up: one run is repeated from it, before other runs start there"

@@ -6,7 +6,6 @@ a round in which some runs have a common warm-up.
 
 from __future__ import annotations
 
-import logging
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -26,9 +25,10 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.warm_ups import Branch, branch_off
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.session import Session
 
-LOG = logging.getLogger("quorumlab.runs")
+LOG = BothLoggers("quorumlab.runs")
 NOT_USED = "the warm-up of run %s is not used: %s"
 
 

@@ -16,7 +16,6 @@ is an agent in the built-in model's network, not a node of a Ray cluster.
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
 from pathlib import Path
@@ -24,6 +23,7 @@ from pathlib import Path
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError, ExecutorStartError
 from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.operating_system import (
     IS_UNIX,
     expect_unix,
@@ -35,7 +35,7 @@ from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.shared_ray import SharedRay, find_shared_ray
 from quorumlab.tasks.monitoring.logs import LogTarget
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 NO_SHARED_RAY = "the Ray of quorumlab up cannot be used"
 AUTO_MIN_NODES = 1_000
 """Simulations with fewer agents than this often finish in less time than Ray needs to start."""

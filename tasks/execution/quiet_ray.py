@@ -129,7 +129,7 @@ def _check_ray_internals() -> None:
 
 
 @contextmanager
-def messages_to(log: logging.Logger) -> Iterator[None]:
+def messages_to(log: logging.LoggerAdapter[logging.Logger]) -> Iterator[None]:
     """Log the messages that Ray would print in this block, such as a dead node's state dump.
 
     `log_to_driver=False` does not cover these messages, so quorumlab replaces the private function

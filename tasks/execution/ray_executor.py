@@ -35,7 +35,6 @@ and because it hides retries.
 
 from __future__ import annotations
 
-import logging
 import pickle  # noqa: TID251 - only between our own processes, as Ray does itself
 import signal
 import sys
@@ -54,6 +53,7 @@ from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.large_states import LargeCheckpoint
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.operating_system import MIB
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.executor import CLOSED, WatchedExecutor
@@ -68,7 +68,7 @@ from quorumlab.tasks.execution.ray_worker import UnfitNode, program, simulate_on
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 DEMAND_SECONDS = 1.0
 MAX_DEMAND = 1_000
 """Ray's autoscaler considers at most this many pending tasks."""

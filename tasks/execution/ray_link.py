@@ -23,7 +23,6 @@ code in the child.
 
 from __future__ import annotations
 
-import logging
 import os
 import resource
 from collections.abc import Callable, Generator, Iterator, Mapping
@@ -34,6 +33,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ServiceLost
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets
@@ -49,7 +49,7 @@ DEFAULTS = {
 GONE = "its head, or its node on this machine, has stopped"
 OPEN_FILES = 4_096
 """The limit on open files is raised to this number, because each batch in flight has a socket."""
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 
 
 class RayLink:

@@ -15,7 +15,6 @@ therefore communicate through a small actor, the *relay*:
 
 from __future__ import annotations
 
-import logging
 import queue
 import secrets
 import threading
@@ -26,8 +25,9 @@ from typing import Any
 
 from quorumlab.sim_core.errors import CheckpointMismatch
 from quorumlab.sim_core.runs.large_states import Parts
+from quorumlab.sim_core.system.log import BothLoggers
 
-LOG = logging.getLogger("quorumlab.runs")
+LOG = BothLoggers("quorumlab.runs")
 PARTS_AHEAD = 4
 POLL_SECONDS = 0.5
 END = b""

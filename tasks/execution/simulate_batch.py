@@ -29,7 +29,6 @@ killed.
 
 from __future__ import annotations
 
-import logging
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -59,6 +58,7 @@ from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.watch import SLOW_SECONDS, Heartbeat
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batch_segments import BatchSegments
 from quorumlab.tasks.execution.batches import Batch
@@ -66,7 +66,7 @@ from quorumlab.tasks.execution.warm_up_verdict import Finding
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
-LOG = logging.getLogger("quorumlab.runs")
+LOG = BothLoggers("quorumlab.runs")
 FIRST_BACKOFF_SECONDS = 0.1
 MAX_BACKOFF_SECONDS = 10.0
 COMPILING = (

@@ -6,6 +6,6 @@ limits in `alerts` (`issues`), and exports its measurements to Prometheus and Op
 (`exporters`). For example, if batches have been submitted and no worker sends any steps for
 `alerts.stalled_seconds`, the user gets an alert.
 
-The other modules are independent: the workspace's log file (`logs`, `callers_logging`), worker
+The other modules are independent: the workspace's log file (`logs`), worker
 utilisation (`utilisation`), profiled runs (`profilers`), and library versions (`environment`).
 """

@@ -10,7 +10,6 @@ standard variable OTEL_EXPORTER_OTLP_ENDPOINT.
 from __future__ import annotations
 
 import json
-import logging
 import os
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -20,13 +19,14 @@ from wsgiref.types import StartResponse, WSGIEnvironment
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.extras import expect_installed
+from quorumlab.sim_core.system.log import BothLoggers
 
 if TYPE_CHECKING:
     from opentelemetry.context import Context
     from prometheus_client import CollectorRegistry
     from prometheus_client.metrics_core import Metric
 
-LOG = logging.getLogger("quorumlab.telemetry")
+LOG = BothLoggers("quorumlab.telemetry")
 HOST = "127.0.0.1"
 PUSH_GATEWAY = "QUORUMLAB_PUSH_GATEWAY"
 """HOST:PORT of a push gateway, for experiments that end before Prometheus scrapes them."""

@@ -5,7 +5,6 @@ An experiment is meant to use all processors, so only the CPU use of other progr
 
 from __future__ import annotations
 
-import logging
 import os
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -15,6 +14,7 @@ from typing import TYPE_CHECKING, Literal
 from quorumlab.sim_core.config import AlertsConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.operations import OperationFigures
+from quorumlab.sim_core.system.log import BothLoggers
 
 if TYPE_CHECKING:
     from apprise import Apprise
@@ -34,7 +34,7 @@ MIN_RATES = 7
 """Minimum number of throughput checks needed to detect a drop."""
 MAX_RATES = 12
 """Number of recent throughput checks that are kept."""
-LOG = logging.getLogger("quorumlab.alerts")
+LOG = BothLoggers("quorumlab.alerts")
 
 
 @dataclass(frozen=True)

@@ -24,11 +24,11 @@ from quorumlab.sim_core.config import LoggingConfig
 from quorumlab.sim_core.runs.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.system.log import BothLoggers, also_logging_to
 from quorumlab.sim_core.system.machine.files import open_removable
-from quorumlab.tasks.monitoring.callers_logging import ROOT, also_logging_to
 
 Log = logging.Logger | logging.LoggerAdapter[logging.Logger]
-LOG = logging.getLogger("quorumlab.worker")
+LOG = BothLoggers("quorumlab.worker")
 FILE = "quorumlab.log"
 BACKUPS = 5
 MAX_BYTES = 10 << 20
@@ -148,7 +148,7 @@ def make_formatter(kind: str) -> logging.Formatter:
 
 @contextmanager
 def open_log(target: LogTarget | None, *, is_worker: bool = False) -> Iterator[None]:
-    """Write all `quorumlab.*` records to the log file for the duration of the block.
+    """Write all of quorumlab's records to the log file for the duration of the block.
 
     An unwritable file does not stop the experiment. Only the driver rotates the file. If the log
     folder does not exist on a worker's machine, that worker logs to stderr.
@@ -164,7 +164,7 @@ def open_log(target: LogTarget | None, *, is_worker: bool = False) -> Iterator[N
         folder.mkdir(parents=True, exist_ok=True)
         file = LogFile(folder / FILE, maxBytes=max_bytes, backupCount=BACKUPS, encoding="utf-8")
     except OSError as error:
-        ROOT.warning("cannot write the log in %s: %s", folder, error)
+        LOG.warning("cannot write the log in %s: %s", folder, error)
     file.setFormatter(make_formatter(settings.format))
     file.addFilter(RecordFilter(target.experiment))
     file.setLevel(settings.level)

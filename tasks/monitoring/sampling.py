@@ -7,7 +7,6 @@ dashboard can follow them and they survive a crash.
 from __future__ import annotations
 
 import json
-import logging
 import os
 import threading
 import time
@@ -18,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import psutil
 
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.operating_system import allowed_processors, memory_use
 from quorumlab.sim_core.system.machine.processes import n_open_files
 from quorumlab.tasks.monitoring.issues import Issue
@@ -25,7 +25,7 @@ from quorumlab.tasks.monitoring.issues import Issue
 if TYPE_CHECKING:
     import pandas as pd
 
-LOG = logging.getLogger("quorumlab.telemetry")
+LOG = BothLoggers("quorumlab.telemetry")
 FILE = "resources.jsonl"
 TIME = "time"
 ISSUE = "issue"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import json
-import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -19,6 +18,7 @@ from quorumlab.sim_core.findings.point_words import PointWords
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.findings.terms import Titles
 from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.math_titles import as_plain
@@ -31,7 +31,7 @@ from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.report.study_figures import captions_in
 from quorumlab.tasks.session import IN_PREFECT, REPORT, Session
 
-LOG = logging.getLogger("quorumlab")
+LOG = BothLoggers("quorumlab")
 MAX_FIGURES = 6
 MAX_VERDICTS = 500
 MAX_FIGURE_BYTES = 500_000

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextvars
-import logging
 import threading
 import time
 from typing import Any
@@ -13,11 +12,12 @@ from prefect.artifacts import create_progress_artifact, update_progress_artifact
 
 from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.runs.activity import Activity
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.prefect.answer_artifact import PROGRESS
 
-LOG = logging.getLogger("quorumlab")
+LOG = BothLoggers("quorumlab")
 UPDATE_SECONDS = 3.0
 CLOSE_SECONDS = 5.0
 MAX_EXECUTING = 20

@@ -118,7 +118,7 @@ files:
 
   traffic/tables.py: a70fe596aa45ea9d7968f5d2b4f86575
 
-  traffic/user_table.py: dc8a318e08e868079f6d4500f49da6ab
+  traffic/user_table.py: 47089a80dac684a961dec0d534529bc1
 
   worms.py: 539da36e607d655157068086132ef90e
 

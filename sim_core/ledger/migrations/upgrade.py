@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import sqlite3
 from pathlib import Path
 
@@ -19,9 +18,10 @@ from quorumlab.sim_core.ledger.tables import (
     LedgerModel,
     all_tables,
 )
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 
-LOG = logging.getLogger("quorumlab.ledger")
+LOG = BothLoggers("quorumlab.ledger")
 RELEASED = (4, 7, 8, 9, HEAD)
 """The schemas that can be opened."""
 VERSIONS = Table("alembic_version", MetaData(), Column("version_num", String(32), primary_key=True))

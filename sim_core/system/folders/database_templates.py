@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import sqlite3
 from collections.abc import Iterable
 from contextlib import closing
@@ -11,9 +10,10 @@ from pathlib import Path
 
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.user_folders import cache_folder
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.files import replace
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 
 
 def kept_template(library: str) -> Path:

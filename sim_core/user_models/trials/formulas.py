@@ -7,7 +7,6 @@ with steps. Only a run shows the metrics, so a formula with such a name costs a 
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import partial
@@ -20,6 +19,7 @@ from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.runs.namesakes import ambiguous_length, ambiguous_name, overwritten_by
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, factors_in
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.request import binding_of
@@ -27,7 +27,7 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.trials.first_steps import with_factors
 from quorumlab.sim_core.user_models.trials.reporters import short_run
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 
 
 def expect_unambiguous(

@@ -7,7 +7,6 @@ member would otherwise fail after the warm-up.
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Sequence
 from functools import partial
@@ -16,6 +15,7 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.early_warnings import note_early, warn_early
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, values_of
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
@@ -24,7 +24,7 @@ from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 
 
 class Tried(NamedTuple):

@@ -20,7 +20,6 @@ the error names `sampled_wealth`.
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
@@ -28,6 +27,7 @@ from functools import partial
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, RunTimeout
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.intervention import STEP
@@ -38,7 +38,7 @@ from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 TRIAL_STEPS = 3
 TRIAL_SECONDS = 10.0
 READ_ONLY = (

@@ -7,18 +7,18 @@ then show the same (`tasks/shared_seeds.py`), as they do for a seed that is set 
 
 from __future__ import annotations
 
-import logging
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, PointSeeds
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.request import prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_seeds import in_runs
 
-LOG = logging.getLogger("quorumlab.experiment")
+LOG = BothLoggers("quorumlab.experiment")
 FIRST_SEED = 1_414_213_562
 """It is large, so that it differs from the seeds that models set themselves."""
 

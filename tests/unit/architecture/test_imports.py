@@ -10,6 +10,7 @@ from quorumlab.sim_core.built_in.adapter.pin import file_hashes
 
 SHARED = {"errors", "hashing", "schema", "text.messages"}
 SHARED |= {"model_interface.entries", "model_interface.simulation", "system.folders.temporary"}
+SHARED |= {"system.log"}
 """Modules that the network may import besides its own: none of them computes a result."""
 OF_SIMULATION = {"Arrays", "Entries", "EntryKind", "ExecutionOptions", "Metrics"}
 OF_SIMULATION |= {"RemoteObject", "digest_records"}

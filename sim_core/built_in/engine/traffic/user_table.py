@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from functools import partial
 from pathlib import Path
 
@@ -20,9 +19,10 @@ from quorumlab.sim_core.built_in.engine.traffic.replay import Replay, replay_row
 from quorumlab.sim_core.built_in.engine.traffic.rows import Rows
 from quorumlab.sim_core.built_in.engine.traffic.tables import files_of
 from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.messages import did_you_mean, similar_names
 
-LOG = logging.getLogger("quorumlab.traffic")
+LOG = BothLoggers("quorumlab.traffic")
 
 
 def replay_table(config: NetworkConfig, streams: Streams) -> Replay:

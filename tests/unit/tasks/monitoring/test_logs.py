@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import logging
+import re
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -14,10 +15,12 @@ import pytest
 
 from quorumlab.sim_core.config import LoggingConfig
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.monitoring import logs
-from quorumlab.tasks.monitoring.logs import ROOT, LogTarget, about_run, open_log
+from quorumlab.tasks.monitoring.logs import LogTarget, about_run, open_log
 
-LOG = logging.getLogger("quorumlab.tests")
+ROOT = logging.getLogger("quorumlab")
+LOG = BothLoggers("quorumlab.tests")
 
 
 def target(folder: Path, settings: LoggingConfig) -> LogTarget:
@@ -68,7 +71,7 @@ def test_frequent_messages_are_sampled(tmp_path: Path) -> None:
 @pytest.fixture
 def callers_handler() -> Iterator[BufferingHandler]:
     """Return a handler for a program to install. Its loggers are restored afterwards."""
-    handler, loggers = BufferingHandler(100), [logging.root, ROOT, LOG]
+    handler, loggers = BufferingHandler(100), [logging.root, ROOT, LOG.logger]
     levels = [logger.level for logger in loggers]
     yield handler
     for logger, level in zip(loggers, levels, strict=True):
@@ -98,9 +101,20 @@ def test_calling_program_gets_what_it_gets_without_the_file(
     with open_log(target(tmp_path, LoggingConfig())):
         assert received() == usual
     assert received() == usual
-    if with_level != LOG.name:
-        lines = (tmp_path / "quorumlab.log").read_text().splitlines()
-        assert [line.split()[1] for line in lines] == ["INFO", "WARNING"]
+    levels = ["DEBUG", "INFO", "WARNING", "ERROR"]
+    assert usual == levels[levels.index(level) : -1]
+    lines = (tmp_path / "quorumlab.log").read_text().splitlines()
+    assert [line.split()[1] for line in lines] == ["INFO", "WARNING"]
+
+
+def test_no_module_logs_past_the_file() -> None:
+    package = Path(logs.__file__).parents[2]
+    plain = re.compile(r'getLogger\(("quorumlab|__name__)')
+    files = [
+        file for name in ("flows", "tasks", "sim_core") for file in (package / name).rglob("*.py")
+    ]
+    assert files
+    assert [file for file in files if plain.search(file.read_text("utf-8"))] == []
 
 
 def test_experiments_of_threads_may_end_in_any_order(tmp_path: Path) -> None:
