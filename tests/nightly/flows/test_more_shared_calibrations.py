@@ -37,10 +37,10 @@ def test_failed_runs_that_a_shorter_calibration_has_finished_are_no_loss(fit):
     expect_whole(fit)
 
 
-def test_stopped_extension_is_taken_back_with_its_failed_runs(fit, monkeypatch):
-    monkeypatch.setenv("STABLE", "1")
+def test_stopped_extension_is_taken_back_with_its_failed_runs(fit):
     with patch("quorumlab.flows.experiment.validate", side_effect=quorumlab.UserError("stop")):
-        assert call("resume", "fit", "calibrate.runs=450").code == 2
+        stopped = call("resume", "fit", "calibrate.runs=450")
+    assert (stopped.code, "error: stop" in stopped.err) == (2, True), stopped.err
     assert call("clean").code == call("resume", "fit", "calibrate.runs=400").code == 0
     expect_whole(fit)
 
