@@ -85,6 +85,7 @@ def test_reconcile_knows_the_experiment_of_a_form_and_leaves_a_night_its_verdict
     assert was_cancelled(tmp_path, "evening")
 
 
+@pytest.mark.nightly
 def test_crash_detection_of_a_colleague_goes_on(client):
     register_crash_detection()
     (before,) = client.read_automations_by_name(AUTOMATION)
@@ -146,6 +147,7 @@ def test_without_a_project_the_form_of_sweeps_is_linked_and_checks_its_values(
         client.delete_work_pool(register.POOL)
 
 
+@pytest.mark.nightly
 def test_scheduled_runs_that_no_worker_could_start_in_time_are_skipped(client):
     flow, deployments = client.create_flow_from_name("missed"), {}
     for pool in ("deserted", "busy", "of a colleague"):

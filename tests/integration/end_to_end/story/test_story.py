@@ -97,6 +97,7 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     )
 
 
+@pytest.mark.nightly
 def test_schedule_names_the_changed_file_and_what_got_worse(project, services, page):
     deployments = services.ask("POST", "deployments/filter", {}).json()
     assert [each["name"] for each in deployments if each["schedules"]] == []
@@ -143,6 +144,7 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services, p
     assert lost_in_flow_run(partial(services.ask, "POST"), flow_run["id"], "night") == []
 
 
+@pytest.mark.nightly
 def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, services, page):
     def strict_point(name, *overrides):
         settings = (f"experiment.name={name}", "validation=off", *QUICK, *overrides)

@@ -42,11 +42,6 @@ RELEASES = (
     "c42d908e",
 )
 ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
-ALL_WITH_SLOW_ONES_AT_NIGHT = [
-    pytest.param(name, marks=pytest.mark.nightly if name.startswith(RELEASES[5:]) else ())
-    for name in ALL
-]
-"""0.5.0 and later releases have the schema of 0.4.0."""
 
 
 def expect_numbers(table: pd.DataFrame, expected: list[dict]) -> None:
@@ -65,7 +60,9 @@ def summary(old, name: str) -> dict:
     return json.loads((old.folder / "experiments" / name / "summary.json").read_text())
 
 
-@pytest.mark.parametrize("archive", ALL_WITH_SLOW_ONES_AT_NIGHT)
+# Their ledgers have the schemas 4, 7 and 9. `test_used_workspaces.py` opens 10 in CI.
+@pytest.mark.nightly_except("ab4ed16-sqlite", "5c4aa13-postgresql", "9c10224-sqlite")
+@pytest.mark.parametrize("archive", ALL)
 def test_finished_experiments_pass_every_command(unpack, archive):
     old = unpack(archive)
     Path("shop.py").unlink()
@@ -96,6 +93,7 @@ def test_finished_experiments_pass_every_command(unpack, archive):
     assert not ORIGIN.exists()
 
 
+@pytest.mark.nightly_except("ab4ed16-sqlite", "5c4aa13-sqlite", "c42d908e-postgresql")
 @pytest.mark.parametrize("archive", ALL)
 def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, archive):
     old = unpack(archive)
@@ -111,6 +109,7 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
         assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
 
 
+@pytest.mark.nightly_except("5c4aa13-sweep-True")
 @pytest.mark.parametrize(
     ("commit", "name", "is_continued"),
     [

@@ -41,7 +41,9 @@ def test_planted_share_of_malicious_nodes_is_recovered(tmp_path):
     assert call("reconcile").code == 0
     assert found.posterior.equals(pd.read_csv(found.folder / "posterior.csv"))
     assert "is a calibration" in call("compare", found.name).err
-    later = quorumlab.run(*NETWORK, *SETTINGS, f"uncertainty.table={found.name}", quiet=True)
+    later = quorumlab.run(
+        *NETWORK, *SETTINGS, f"uncertainty.table={found.name}", replicates=5, quiet=True
+    )
     assert later.state == "finished"
     assert set(later.runs["adversary.share"]) <= set(found.posterior["adversary.share"])
 
