@@ -23,7 +23,7 @@ from nab_scoring import Window, best_threshold, detections_score, normalised, pr
 from numpy.typing import NDArray
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.analysis.results import Interval, interval
+from quorumlab.sim_core.analysis.intervals import Interval, interval
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.engine.detectors import make_detector
 from quorumlab.sim_core.built_in.engine.metrics import summarise

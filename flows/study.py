@@ -31,16 +31,13 @@ from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.history.night_verdict import FIGURE
+from quorumlab.tasks.history.night_in_mlflow import publish_night
+from quorumlab.tasks.history.night_verdict import FIGURE, SPEED_FOLDER, Night, Status
 from quorumlab.tasks.history.nights import (
-    SPEED_FOLDER,
-    Night,
-    Status,
     accept_night,
     dated_names,
     judge_night,
     name_for_tonight,
-    publish_night,
     read_night,
     write_night,
 )

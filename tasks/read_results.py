@@ -8,7 +8,7 @@ from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import NOT_COMPARED
 from quorumlab.sim_core.ledger.extensions import forget_earlier
-from quorumlab.sim_core.ledger.validation import ValidationReport
+from quorumlab.sim_core.ledger.validation_report import ValidationReport
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.history import History

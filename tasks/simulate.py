@@ -31,7 +31,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.retention import remove_garbage

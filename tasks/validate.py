@@ -19,11 +19,12 @@ from collections.abc import Sequence
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunInvalid
 from quorumlab.sim_core.ledger.coverage import report_on
-from quorumlab.sim_core.ledger.expectations import CHAIN, Run
+from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import changed_runs, find_failures, finished_runs
 from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, tally
+from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.runs.run_row import DESCRIBED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.tasks.outcome import SimulationEffort

@@ -25,7 +25,7 @@ from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.findings.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
-from quorumlab.sim_core.ledger.validation import ValidationReport
+from quorumlab.sim_core.ledger.validation_report import ValidationReport
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
 from quorumlab.sim_core.system.machine.fault_points import fault_point

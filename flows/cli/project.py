@@ -45,7 +45,8 @@ def accept(
     """Accept a scheduled experiment as the new reference for its study."""
     from quorumlab.flows.environment import prepare_environment
     from quorumlab.sim_core.ledger.access import opened
-    from quorumlab.tasks.history.nights import accept_night, publish_night
+    from quorumlab.tasks.history.night_in_mlflow import publish_night
+    from quorumlab.tasks.history.nights import accept_night
 
     prepare_environment(workspace)
     with opened(workspace) as (place, ledger):

@@ -25,8 +25,7 @@ import docstring_parser
 from quorumlab.flows.config.hydra_config import initialized, unresolved
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.offered_intervention import without_offer
-from quorumlab.flows.config.own_models import own_studies
-from quorumlab.flows.config.own_models import registered_models as registered_models
+from quorumlab.flows.config.own_models import own_studies, registered_models
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.values import read_values
 from quorumlab.sim_core.config import ExperimentConfig

@@ -28,6 +28,7 @@ from prefect import Flow
 from pydantic import Field
 
 from quorumlab.flows.config.overrides import as_name, override_value
+from quorumlab.flows.config.own_models import registered_models
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.registered import (
     CLASSES,
@@ -35,7 +36,6 @@ from quorumlab.flows.config.registered import (
     TABLES,
     Registration,
     is_word,
-    registered_models,
     registration,
 )
 from quorumlab.flows.deployed.field_types import (

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.python.results import Results
 from quorumlab.flows.terminal.experiments import swept_in
-from quorumlab.sim_core.analysis.results import collect_results, runs_frame
+from quorumlab.sim_core.analysis.frames import runs_frame
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import UserError

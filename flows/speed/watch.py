@@ -51,7 +51,7 @@ from quorumlab.sim_core.user_models.speed.flame_graph import FLAME_GRAPH
 from quorumlab.sim_core.versions.sharing import shared_paths
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.version import Version
-from quorumlab.tasks.history.nights import SPEED_FOLDER, Night
+from quorumlab.tasks.history.night_verdict import SPEED_FOLDER, Night
 from quorumlab.tasks.read_table import ENDINGS
 from quorumlab.tasks.result_folder import ResultFolder
 

@@ -9,20 +9,14 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.frames import runs_frame, steps_frame, with_settings
 from quorumlab.sim_core.analysis.intervals import (
-    CONFIDENCE,
     Interval,
-    finished_metrics,
-    in_words,
-    interval,
-    is_binary_metric,
-    mean_cell,
     point_intervals,
     shown_metrics,
 )
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, records_where
-from quorumlab.sim_core.analysis.run_warnings import are_copies, run_doubts, run_warnings
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, records_where
+from quorumlab.sim_core.analysis.run_warnings import run_doubts
 from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
-from quorumlab.sim_core.analysis.stored_runs import Execution, run_records, shared_units
+from quorumlab.sim_core.analysis.stored_runs import Execution, run_records
 from quorumlab.sim_core.analysis.units import Units
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.runs.slices import Where
@@ -32,30 +26,6 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.store import Ledger
-
-__all__ = [
-    "CONFIDENCE",
-    "Execution",
-    "ExperimentResults",
-    "Interval",
-    "RunRecord",
-    "are_copies",
-    "collect_results",
-    "finished_metrics",
-    "in_words",
-    "interval",
-    "is_binary_metric",
-    "mean_cell",
-    "metric_names",
-    "point_intervals",
-    "run_doubts",
-    "run_records",
-    "run_warnings",
-    "runs_frame",
-    "shared_units",
-    "shown_metrics",
-    "steps_frame",
-]
 
 
 class ExperimentResults:

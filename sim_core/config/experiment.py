@@ -28,8 +28,7 @@ from quorumlab.sim_core.config.seeds import Seeds
 from quorumlab.sim_core.config.titles import SECTION as TITLES
 from quorumlab.sim_core.config.titles import Titles
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
-from quorumlab.sim_core.config.validation import OwnExpectation as OwnExpectation
-from quorumlab.sim_core.config.validation import ValidationConfig as ValidationConfig
+from quorumlab.sim_core.config.validation import ValidationConfig
 from quorumlab.sim_core.errors import ConfigurationError, HasPassword
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Name, Positive

@@ -6,7 +6,6 @@ import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.comparison import Comparison, most_significant
 from quorumlab.sim_core.analysis.comparison.factors import points_of
 from quorumlab.sim_core.analysis.comparison.formatting import (
@@ -17,6 +16,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     probability,
     some,
 )
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from quorumlab.sim_core.analysis.comparison.answer import MAX_FINDINGS, Answer, Statement
+from quorumlab.sim_core.analysis.comparison.answer import MAX_FINDINGS
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.further import on_inputs
-from quorumlab.sim_core.analysis.comparison.statements import of_tornados, stated
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement, of_tornados, stated
 from quorumlab.sim_core.analysis.uncertainty.ranges import FEWEST_DRAWS
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable, Row

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
+from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.comparison import most_significant
 from quorumlab.sim_core.analysis.comparison.explanations import (
     PERCENTILE_HEADS,
@@ -33,6 +33,7 @@ from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.frames import StepsOf

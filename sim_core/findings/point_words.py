@@ -27,7 +27,6 @@ from functools import cached_property
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer
 from quorumlab.sim_core.analysis.comparison.factors import (
     Factor,
     PointResult,
@@ -36,6 +35,7 @@ from quorumlab.sim_core.analysis.comparison.factors import (
     varying_factors,
     with_formulas,
 )
+from quorumlab.sim_core.analysis.comparison.statements import Answer
 from quorumlab.sim_core.analysis.records import RunRecord
 
 MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")

@@ -20,10 +20,7 @@ from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_interface.model import Model
-from quorumlab.sim_core.model_interface.rules import CHAIN as CHAIN
-from quorumlab.sim_core.model_interface.rules import Compared as Compared
-from quorumlab.sim_core.model_interface.rules import Query as Query
-from quorumlab.sim_core.model_interface.rules import Rules as Rules
+from quorumlab.sim_core.model_interface.rules import CHAIN, Query, Rules
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY
 

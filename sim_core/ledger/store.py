@@ -41,8 +41,7 @@ from quorumlab.sim_core.ledger.checkpoint_rows import (
     stored_checkpoints,
     without_rows,
 )
-from quorumlab.sim_core.ledger.claims import Claim as Claim
-from quorumlab.sim_core.ledger.claims import Claims
+from quorumlab.sim_core.ledger.claims import Claim, Claims
 from quorumlab.sim_core.ledger.engine import as_json
 from quorumlab.sim_core.ledger.experiments import LINKS, ExperimentTables, among, in_parts
 from quorumlab.sim_core.ledger.links import link_runs

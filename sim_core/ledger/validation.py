@@ -20,14 +20,13 @@ from pathlib import Path
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.coverage import by_model, report_on
-from quorumlab.sim_core.ledger.expectations import CHAIN, Compared, Rules, Run, rules_of
+from quorumlab.sim_core.ledger.expectations import Run, rules_of
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation_report import Failure as Failure
-from quorumlab.sim_core.ledger.validation_report import ValidationReport as ValidationReport
-from quorumlab.sim_core.ledger.validation_report import render_html as render_html
+from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport
 from quorumlab.sim_core.ledger.verify import in_batches, verify_runs
 from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.rules import CHAIN, Compared, Rules
 
 FINGERPRINTED = attrgetter(
     "run_key",

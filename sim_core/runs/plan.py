@@ -49,7 +49,6 @@ from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns, Replicates
-from quorumlab.sim_core.runs.planned_runs import PlannedRun as PlannedRun
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.slices import NO_SLICES, selected, settings_of_point

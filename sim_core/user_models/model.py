@@ -78,7 +78,7 @@ from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.project_versions import ExternalVersions
 from quorumlab.sim_core.user_models.provenance import ExternalProvenance
 from quorumlab.sim_core.user_models.reporters import with_relative_reporters
-from quorumlab.sim_core.user_models.request import binding_of, edited_files, seed_of
+from quorumlab.sim_core.user_models.request import binding_of, edited_files
 from quorumlab.sim_core.user_models.settings import (
     ExternalExperiment,
     ExternalSettings,
@@ -98,7 +98,6 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.loaded_model import LoadedModel
     from quorumlab.sim_core.user_models.run import ExternalRun
 
-__all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
 NOT_IN_KEYS = {
     *SOURCE_KEYS,
     "check_seed",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from pathlib import Path
 
-from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.ledger.row_checks import label_of
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model

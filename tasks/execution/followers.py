@@ -46,7 +46,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.model_interface.provenance import Provenance

@@ -20,9 +20,9 @@ from itertools import count
 
 from quorumlab.sim_core.analysis.named_outcomes import expect_outcomes
 from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import run_records
 from quorumlab.sim_core.analysis.run_formulas import uses_length
 from quorumlab.sim_core.analysis.series import expect_named
+from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.methods.base import Method

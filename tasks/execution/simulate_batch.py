@@ -36,7 +36,7 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
 
-from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.errors import (
     CheckpointMismatch,
     FileWriteError,
@@ -46,7 +46,7 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
-from quorumlab.sim_core.ledger.store import Claim
+from quorumlab.sim_core.ledger.claims import Claim
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.ledger.store import Claim
+from quorumlab.sim_core.ledger.claims import Claim
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.sim_core.runs.batch import RunError

@@ -18,8 +18,9 @@ from quorumlab.sim_core.analysis.records import (
 )
 from quorumlab.sim_core.analysis.references import Held
 from quorumlab.sim_core.analysis.regression import Older, Regression, compare_versions
-from quorumlab.sim_core.analysis.results import collect_results, shared_units
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.analysis.stored_runs import shared_units
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_changes import findings_of_changes
 from quorumlab.sim_core.ledger.access import find_experiment

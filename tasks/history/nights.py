@@ -26,7 +26,8 @@ from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.references import Held, held_after, replicates_to_know, undecided
 from quorumlab.sim_core.analysis.regression import is_worse
-from quorumlab.sim_core.analysis.results import collect_results, run_warnings
+from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.analysis.run_warnings import run_warnings
 from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import UserError
@@ -45,18 +46,16 @@ from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.before_and_now import draw_changes
 from quorumlab.tasks.history.changes import Changes, changes_since
-from quorumlab.tasks.history.night_in_mlflow import publish_night as publish_night
 from quorumlab.tasks.history.night_pages import lead_report
 from quorumlab.tasks.history.night_verdict import (
     FIGURE,
     FILE,
     MOST_REPLICATES,
     ChangeTable,
+    Night,
+    Status,
     verdict_of,
 )
-from quorumlab.tasks.history.night_verdict import SPEED_FOLDER as SPEED_FOLDER
-from quorumlab.tasks.history.night_verdict import Night as Night
-from quorumlab.tasks.history.night_verdict import Status as Status
 from quorumlab.tasks.report.figure_functions import project_of
 from quorumlab.tasks.result_folder import ResultFolder
 

@@ -27,7 +27,9 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from quorumlab.flows.python.api import Results, calibrate, experiments, load, optimise, run
+    from quorumlab.flows.python.api import calibrate, optimise, run
+    from quorumlab.flows.python.load_results import experiments, load
+    from quorumlab.flows.python.results import Results
     from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable, UserError
     from quorumlab.sim_core.metrics.meanings import Direction, Metric
     from quorumlab.sim_core.model_interface.model import Model, Note
@@ -77,7 +79,9 @@ __all__ = [
     "run",
 ]
 _HOMES = {
-    "flows.python.api": ["Results", "calibrate", "experiments", "load", "optimise", "run"],
+    "flows.python.api": ["calibrate", "optimise", "run"],
+    "flows.python.load_results": ["experiments", "load"],
+    "flows.python.results": ["Results"],
     "sim_core.errors": ["QuorumlabError", "RunFailed", "ServiceUnavailable", "UserError"],
     "sim_core.metrics.meanings": ["Direction", "Metric"],
     "sim_core.model_interface.model": ["Model", "Note"],

@@ -17,10 +17,11 @@ from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.named_outcomes import shared_outcomes
-from quorumlab.sim_core.analysis.records import records_where
-from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
+from quorumlab.sim_core.analysis.records import RunRecord, records_where
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.run_warnings import run_doubts
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
+from quorumlab.sim_core.analysis.stored_runs import shared_units
 from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.in_detail import in_detail

@@ -21,7 +21,8 @@ from quorumlab.flows.stored_plan import stored_plan, stored_spec
 from quorumlab.flows.terminal.experiments import show_list
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.config.experiment import ValidationConfig, validated
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.config.validation import ValidationConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
     UserError,
@@ -31,7 +32,6 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.findings.failures import failures_of
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.expectations import CHAIN
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import damage
@@ -45,6 +45,7 @@ from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
+from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder

@@ -36,8 +36,9 @@ from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.model import External, ExternalSettings
+from quorumlab.sim_core.user_models.model import External
 from quorumlab.sim_core.user_models.pool import close_spares, expect_next_version
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import forget_held
 from quorumlab.tasks.execution.process_executor import Preparation, spare_workers
 from quorumlab.tasks.outcome import Outcome

@@ -36,7 +36,6 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent, some
 from quorumlab.sim_core.analysis.comparison.further import on_curves, on_inputs, on_ranges
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking
 from quorumlab.sim_core.analysis.comparison.statements import (
-    CAUTION,
     Answer,
     Statement,
     of_ranking,
@@ -52,8 +51,6 @@ from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, Verdict
 from quorumlab.sim_core.analysis.intervals import Interval, in_words, mean_and_range
 from quorumlab.sim_core.metrics.meanings import Direction
 from quorumlab.sim_core.metrics.outcomes import as_subject
-
-__all__ = ["CAUTION", "Answer", "Statement", "answer_of"]
 
 MAX_FINDINGS = 8
 MAX_OTHERS = 3

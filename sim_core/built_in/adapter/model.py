@@ -46,8 +46,8 @@ from quorumlab.sim_core.model_interface.simulation import (
 if TYPE_CHECKING:
     import pandas as pd
 
-    from quorumlab.sim_core.ledger.expectations import Rules
     from quorumlab.sim_core.model_interface.capabilities import LedgerReader
+    from quorumlab.sim_core.model_interface.rules import Rules
 
 MAX_FLOWS_PER_SECOND = 200_000_000
 """No processor can draw and score nearly as many flows in a second."""

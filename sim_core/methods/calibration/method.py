@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator, Sequence
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
 from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.methods.base import STEPS, Method, Traits

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.factors import Factor, factors_of_runs
 from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
 from quorumlab.sim_core.analysis.intervals import in_words
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.point_tables import settings_in_words

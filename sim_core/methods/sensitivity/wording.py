@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
 from quorumlab.sim_core.findings.prose import Cited, Sentence
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.findings.terms import (

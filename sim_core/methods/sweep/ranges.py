@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.factors import factors_of_runs
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.analysis.uncertainty.inputs import Inputs
 from quorumlab.sim_core.analysis.uncertainty.ranges import FEWEST_DRAWS

@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from quorumlab.flows.python.api import load
+from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.tasks.execution.rounds import next_round
 from quorumlab.tasks.mlflow.descriptions import describe_experiment

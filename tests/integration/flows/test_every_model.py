@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 
 from quorumlab.dashboard.queries import open_ledger
-from quorumlab.flows.python.api import load
+from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.tasks.mlflow.client import mlflow_client

@@ -9,8 +9,9 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.analysis.comparison.differences import difference_of, holm
+from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, sample
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.built_in.engine.metrics import Metrics

@@ -15,7 +15,7 @@ import pytest
 import yaml
 from markdown_it import MarkdownIt
 
-from quorumlab.flows.python.api import load
+from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.text.escaping import printable
 from quorumlab.tasks.mlflow.client import mlflow_client

@@ -4,9 +4,10 @@ import math
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
-from quorumlab.sim_core.analysis.results import interval
+from quorumlab.sim_core.analysis.intervals import interval
 from quorumlab.sim_core.analysis.selection import Race, select_best
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.methods.until.stopping import is_narrow

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.results import RunRecord
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.metrics.meanings import Meanings
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.python import api
+from quorumlab import load
 from quorumlab.sim_core import model_registry
 from tests.support.commands.inline import call, heads, run_inline
 from tests.support.docs.pages import ROOT
@@ -41,7 +41,7 @@ def test_walks_are_run_validated_compared_and_drawn(tmp_path: Path) -> None:
     folder = tmp_path / "experiments" / "walks"
     assert (folder / "plots" / "curve_position.png").is_file()
     assert "position" in (folder / "report.html").read_text("utf-8")
-    done = api.load("walks", workspace=tmp_path)
+    done = load("walks", workspace=tmp_path)
     ends = done.steps[done.steps["step"] == 29].set_index("run_id")["position"]
     assert dict(ends) == dict(done.runs.set_index("run_id")["position"])
     assert call("verify", "--workspace", str(tmp_path)).code == 0

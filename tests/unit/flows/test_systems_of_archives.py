@@ -7,7 +7,8 @@ import pytest
 from rich.console import Console
 
 from quorumlab.flows.archive.container import Manifest
-from quorumlab.flows.cli.commands.reproduce import Agreement, _print_conclusion
+from quorumlab.flows.cli.commands.reproduce import _print_conclusion
+from quorumlab.sim_core.runs.same_run import Agreement
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,8 @@ from pandas.testing import assert_frame_equal
 from sqlalchemy import text
 
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.analysis.results import run_records, steps_frame
+from quorumlab.sim_core.analysis.frames import steps_frame
+from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.errors import LedgerFailed

@@ -13,7 +13,8 @@ from mlflow import MlflowClient
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.sim_core.built_in.adapter import identity
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.tasks.history.nights import Night, publish_night
+from quorumlab.tasks.history.night_in_mlflow import publish_night
+from quorumlab.tasks.history.night_verdict import Night
 from tests.support.commands.inline import call, own_environment, run_inline
 from tests.support.commands.program import kill_everything
 from tests.support.services.mlflow_server import start_mlflow

@@ -14,10 +14,10 @@ from sqlalchemy import create_engine
 from sqlalchemy.engine import make_url
 
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.ledger.expectations import Query, Rules
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import MAX_RUNS
+from quorumlab.sim_core.model_interface.rules import Query, Rules
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 from tests.support.ledger.corruptions import CORRUPTIONS, copy_run, corrupt, key_of, make_ledger

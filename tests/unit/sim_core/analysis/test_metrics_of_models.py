@@ -8,7 +8,7 @@ from math import inf, nan
 import numpy as np
 import pytest
 
-from quorumlab.flows.python.api import load
+from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.analysis.comparison.cautions import resource_cautions
 from quorumlab.sim_core.analysis.results import collect_results

@@ -7,7 +7,7 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.tasks.history.nights import Night
+from quorumlab.tasks.history.night_verdict import Night
 from tests.support.statistics.nights import judged
 from tests.support.statistics.run_records import records
 

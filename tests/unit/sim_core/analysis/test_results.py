@@ -10,14 +10,11 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.analysis.results import (
-    RunRecord,
-    collect_results,
-    interval,
-    point_intervals,
-    run_records,
-    steps_frame,
-)
+from quorumlab.sim_core.analysis.frames import steps_frame
+from quorumlab.sim_core.analysis.intervals import interval, point_intervals
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate

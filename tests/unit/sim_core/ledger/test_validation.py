@@ -15,13 +15,8 @@ from quorumlab.sim_core.built_in.adapter.model import NETWORK
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.ledger.expectations import rules_of
 from quorumlab.sim_core.ledger.rows import insert_rows
-from quorumlab.sim_core.ledger.validation import (
-    Failure,
-    ValidationReport,
-    finished_runs,
-    render_html,
-    validate_runs,
-)
+from quorumlab.sim_core.ledger.validation import finished_runs, validate_runs
+from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, render_html
 from tests.support.ledger.corruptions import (
     CHAIN,
     CORRUPTIONS,

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from pydantic import ValidationError
 
-from quorumlab.sim_core.analysis.results import interval
+from quorumlab.sim_core.analysis.intervals import interval
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
 from tests.support.statistics.run_records import record

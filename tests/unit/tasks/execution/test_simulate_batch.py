@@ -13,7 +13,7 @@ from unittest.mock import Mock, call
 import pytest
 
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs import watch

@@ -16,13 +16,16 @@ import pytest
 from PIL import Image
 from pypdf import PdfReader
 
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
-from quorumlab.sim_core.analysis.results import RunRecord
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.findings.charts.browser import vega_script
 from quorumlab.sim_core.findings.charts.gallery import Gallery, render, resource_curves
 from quorumlab.sim_core.findings.charts.theme import render_chart
 from quorumlab.sim_core.findings.of_points import findings_of_points
-from quorumlab.tasks.report.page import FOLDER, Origin, ReportData, write_report
+from quorumlab.tasks.report.origin import Origin
+from quorumlab.tasks.report.page import ReportData, write_report
+from quorumlab.tasks.report.templates import FOLDER
 from tests.support.statistics.run_records import NETWORK
 
 HOSTILE = "<script>alert(1)</script>&\"'\n$\\frac{\x00"

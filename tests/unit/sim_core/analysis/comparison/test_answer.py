@@ -13,9 +13,10 @@ from rich.console import Console
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.explanations import ranking_rows
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.courses import course_of
-from quorumlab.sim_core.analysis.results import point_intervals
+from quorumlab.sim_core.analysis.intervals import point_intervals
 from quorumlab.sim_core.analysis.selection import Race, select_best
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.tasks.prefect.artifacts import verdict_rows

@@ -10,9 +10,10 @@ from scipy import stats
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.differences import difference_of
 from quorumlab.sim_core.analysis.comparison.explanations import explanations
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
-from quorumlab.sim_core.analysis.results import in_words, interval
+from quorumlab.sim_core.analysis.intervals import in_words, interval
 from tests.support.statistics import sweeps
 from tests.support.statistics.error_rates import coverage
 from tests.support.statistics.run_records import records

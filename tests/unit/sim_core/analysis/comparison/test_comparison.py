@@ -21,7 +21,7 @@ from quorumlab.sim_core.analysis.comparison.differences import (
 )
 from quorumlab.sim_core.analysis.comparison.formatting import percent
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, verdict_of
-from quorumlab.sim_core.analysis.results import Interval, in_words
+from quorumlab.sim_core.analysis.intervals import Interval, in_words
 from quorumlab.sim_core.metrics.meanings import Direction
 from tests.support.statistics.hall import both_tests
 

@@ -10,9 +10,10 @@ import numpy as np
 import pytest
 
 from quorumlab.sim_core.analysis.comparison.comparison import Comparison
-from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
-from quorumlab.sim_core.analysis.results import RunRecord
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.built_in.engine.metrics import summarise

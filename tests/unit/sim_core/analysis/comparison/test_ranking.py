@@ -6,7 +6,8 @@ import numpy as np
 import pytest
 
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
 from tests.support.statistics.hall import both_tests
 from tests.support.statistics.run_records import records
 

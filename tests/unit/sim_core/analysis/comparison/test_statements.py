@@ -8,8 +8,10 @@ import pytest
 from rich.console import Console
 
 from quorumlab.flows.terminal.findings import show_findings
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.answer import answer_of
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
 from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.findings.findings import Findings
 from tests.support.statistics.run_records import record, records

@@ -7,7 +7,8 @@ import pytest
 
 from quorumlab import load
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.intervals import point_intervals
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import RESOURCES

@@ -7,8 +7,9 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
-from quorumlab.sim_core.analysis.results import point_intervals
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.intervals import point_intervals
 from quorumlab.sim_core.analysis.uncertainty.ranges import percentile_of
 from quorumlab.sim_core.analysis.uncertainty.simultaneous import simultaneous_band
 from quorumlab.sim_core.config.design import TradeOffConfig
