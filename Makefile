@@ -20,6 +20,7 @@ WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/nightly tests/integration
 COMMIT    ?= $(shell git rev-parse HEAD 2>/dev/null)
 PART      ?= 1/1
 NIGHT     ?= today
+SYSTEMS   ?= win32 darwin
 WINE_FOLDER ?= .venv/windows
 
 .PHONY: help setup setup-dev setup-old-python setup-windows run test test-all test-windows test-old-python test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
@@ -94,7 +95,7 @@ check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
 	@$(BIN)/mypy
-	@deployments/check_systems.sh
+	@deployments/check_systems.sh $(SYSTEMS)
 	@$(BIN)/lint-imports
 	@$(MAKE) --no-print-directory docs
 	@$(MAKE) --no-print-directory audit AUDIT=$(or $(AUDIT),optional)

@@ -2,7 +2,7 @@
 # Check that what differs between operating systems stays in the two packages named `system`.
 #
 # 1. No other module asks for the system's name, or imports a module that only some systems have.
-# 2. mypy finds no missing function, such as `os.killpg`, when it checks for Windows and for macOS.
+# 2. mypy finds no missing function, such as `os.killpg`, when it checks for each argument: win32, darwin.
 #
 # Forks, the stacks of hanging runs, Ray and SLURM are never used on Windows, so their modules are exempt.
 set -uo pipefail
@@ -18,7 +18,7 @@ found=$(
     grep -rnE --include='*.py' --exclude-dir=system \
         'sys\.platform|^\s*(import|from) (fcntl|resource|termios|posix|pwd|msvcrt|_winapi)\b' \
         sim_core tasks flows deployments/dashboard
-    for platform in win32 darwin; do
+    for platform in "$@"; do
         cache=${MYPY_CACHE_DIR:-.mypy_cache/$platform}
         .venv/bin/mypy --platform "$platform" --cache-dir "$cache" --no-error-summary --no-warn-unused-ignores
         [ $? -le 1 ] || echo "mypy has failed for $platform"

@@ -21,6 +21,7 @@ jobs:
           - test-nightly PART=3/4
           - test-nightly PART=4/4
           - test-old-python
+          - check
           - planted-faults
     steps:
       - uses: actions/checkout@v5

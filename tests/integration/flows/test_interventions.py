@@ -175,6 +175,7 @@ def test_attribute_that_the_first_step_makes_can_be_set():
     assert done.values("cash") == pytest.approx([by_hand(r, fee=0.0) for r in (0, 1)])
 
 
+@pytest.mark.nightly
 def test_warning_names_a_copied_attribute_and_its_advice_works():
     (warning,) = ran(*MODEL, "intervention.step=40", "intervention.fee=0,1").warnings
     assert "Setting fee changes no result on any seed" in warning
@@ -208,6 +209,7 @@ def test_file_outside_the_project_that_the_warm_up_needs_ends_the_sharing(tmp_pa
     assert "A warm-up is not shared, because it writes diary.txt" in done.said
 
 
+@pytest.mark.nightly
 def test_warm_up_that_is_quicker_than_its_checkpoint_is_simulated_unless_checkpoints_are_set():
     slow = """
         import time

@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from tests.support.commands.projects import ran, write
 
 BACKEND = "inline_of_the_kernel"
@@ -15,6 +17,7 @@ def f(seed=0):
 """
 
 
+@pytest.mark.nightly
 def test_python_m_quorumlab_draws(tmp_path):
     (tmp_path / "pandas.py").write_text("raise SystemExit('no import finds this file')")
     (tmp_path / "r.csv").write_text("load,seed,wait\n1,0,2\n1,1,3\n2,0,5\n2,1,7\n")

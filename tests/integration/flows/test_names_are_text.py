@@ -20,6 +20,7 @@ def test_names_and_numbers_reach_every_output(tmp_path):
     check_every_output(1, tmp_path)
 
 
+@pytest.mark.nightly
 def test_postgresql_keeps_them_too(postgres):
     names, points = write_model(2)
     url = postgres.create().replace("+psycopg", "")

@@ -277,6 +277,7 @@ def expect_sizes_by_hand(python):
     assert max(steps) > 2
 
 
+@pytest.mark.nightly_except("like-design")
 @pytest.mark.parametrize("way", ["design", "table", "search"])
 def test_each_point_of_agentpy_runs_for_its_own_steps(way, growth, agentpy):
     done = growth(*WAYS[way], "parameters.steps=2")

@@ -69,6 +69,7 @@ def test_benchmark_compares_every_step_and_file_and_names_them(old, new, said):
     assert said in benchmark("simulation.steps=4")
 
 
+@pytest.mark.nightly
 def test_benchmark_says_that_it_has_not_compared_draws():
     draws = "uncertainty.factors={parameters.quota: {low: 1, high: 2}}"
     ran(*MODEL, draws, "simulation.steps=4", "check_seed=false", name="before")
@@ -77,6 +78,7 @@ def test_benchmark_says_that_it_has_not_compared_draws():
     assert "The results differ" in benchmark("simulation.steps=4", draws)
 
 
+@pytest.mark.nightly
 def test_benchmark_names_the_settings_of_an_experiment_that_it_has_left_out():
     ran(
         "-m",

@@ -239,6 +239,7 @@ def test_python_in_a_command_is_the_chosen_one(project, monkeypatch):
     assert found.files["printed.txt"].decode().splitlines()[0] == sys.prefix
 
 
+@pytest.mark.nightly
 def test_only_the_end_of_long_output_is_read_and_kept(project):
     found = project.run("head -c 80000000 /dev/zero; sleep 1; echo; echo n: {seed}")
     assert found.metrics == {"n": SEEDS[0]}

@@ -28,6 +28,22 @@ def _in_project(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path / "own")
 
 
+@pytest.mark.nightly_except(
+    "a list",
+    "a module imported late",
+    "a variable",
+    "the folder",
+    "an open file",
+    "a thread",
+    "a counter",
+    "a cache",
+    "a setting at one point",
+    "a patch",
+    "a library with a seeded generator",
+    "a compiled library",
+    "an option that changes what pandas computes",
+    "the events of Mesa",
+)
 @pytest.mark.parametrize("habit", [*HABITS, "a new built-in name", "the time zone"])
 def test_no_run_sees_what_an_earlier_one_has_left(habit, tmp_path):
     shape = ("function", "class")[len(habit) % 2]

@@ -122,6 +122,7 @@ def test_seed_in_a_parameter_file_is_varied():
     assert done.warnings == []
 
 
+@pytest.mark.nightly_except("seeded.py:Farm")
 @pytest.mark.parametrize("model", ["seeded.py:Farm", "seeded.py:unbounded"])
 def test_number_in_a_default_that_seeds_nothing_stays(model):
     done = ran("--model", model)
@@ -148,6 +149,7 @@ def test_sampled_points_do_not_all_get_one_seed():
     assert len(set(done.values("got"))) == 3
 
 
+@pytest.mark.nightly_except("words0")
 @pytest.mark.parametrize(
     "words",
     [

@@ -91,6 +91,14 @@ def expect_to_be_an_input(file):
         assert (run["metrics"]["result"], run["steps_executed"]) == (int(content), n_executed)
 
 
+@pytest.mark.nightly_except(
+    "link to a file",
+    "chain",
+    "removed link",
+    "renamed link",
+    "made by a program",
+    "removed picture",
+)
 @pytest.mark.parametrize(("file", "body"), CASES.values(), ids=CASES)
 def test_run_is_reused_until_the_file_that_it_has_read_changes(file, body):
     write_model(body)

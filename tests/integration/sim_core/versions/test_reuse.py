@@ -245,6 +245,7 @@ def test_private_files_are_hashed_and_not_copied(has_git):
     assert results("m.py:f") == ([12], 0)
 
 
+@pytest.mark.nightly
 def test_huge_folder_counts_by_what_the_model_uses(monkeypatch):
     monkeypatch.setattr("quorumlab.sim_core.versions.freeze.MAX_FILES", 3)
     write({f"other/{n}.csv": "1" for n in range(5)} | {"m.py": READ})
@@ -296,6 +297,7 @@ def test_clean_removes_only_the_versions_of_deleted_experiments():
     assert call("replay", record.run_id).code == 0
 
 
+@pytest.mark.nightly
 def test_many_outputs_do_not_make_a_project_huge(monkeypatch):
     monkeypatch.setattr("quorumlab.sim_core.versions.freeze.MAX_FILES", 3)
     write({"unused.csv": ""})
@@ -321,6 +323,7 @@ def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
     assert results("m.py:f", TWO) == ([2, 2], 0)
 
 
+@pytest.mark.nightly
 def test_manifests_are_read_from_postgresql(postgres):
     code = "class M:\n def step(self): pass\n def metrics(self): return int(open('../n').read())"
     model = (

@@ -201,6 +201,7 @@ INDEX = {
 }
 
 
+@pytest.mark.nightly
 def test_rtree_index_is_restored():
     model(**INDEX)
     record = extended()
@@ -217,6 +218,7 @@ def test_rtree_index_that_plain_pickle_has_emptied_is_never_used():
     assert (record.resumed_from_step, record.metrics["x"]) == (0, by_hand(20))
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("since", "options", "done"),
     [(1, (), ""), (99, (), " (10 already done)"), (99, ("checkpoints=false",), "")],

@@ -160,6 +160,7 @@ def test_killed_extension_leaves_the_result_and_is_continued(folder, watch):
     assert by_name(folder, "FINISHED")["size-2"].data.metrics["Outcome/y"] == mean([20, 40, 60, 80])
 
 
+@pytest.mark.nightly
 def test_updates_go_on_after_a_failure_and_a_deleted_run(folder, watch, monkeypatch):
     monkeypatch.setattr(display, "POINTS_AT_FIRST", 1)
     watcher = watch(*SWEEP, then=kill)

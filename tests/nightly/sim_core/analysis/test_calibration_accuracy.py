@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from tests.support.calibration import curves, sbibm
-from tests.support.calibration.fitting import CASES, TOTALS, coverage, coverage_of_totals
+from tests.support.calibration.fitting import CASES, TOTALS, coverage, coverage_of_totals, fitted
 
 pytestmark = pytest.mark.timeout(3_600)
 
@@ -24,6 +24,24 @@ def test_intervals_from_totals_cover_the_truth(series):
 def test_posterior_with_a_fitted_sd_is_as_wide_as_the_reference(name, sd):
     widths = curves.widths(name, sd)[1]
     assert 0.8 <= widths.min() <= widths.max() <= 1.5
+
+
+@pytest.mark.parametrize(("name", "sd"), [("line", 0.2), ("Hill", 1), ("two decays", 0.05)])
+def test_fitted_sd_converges_within_the_default_runs(name, sd):
+    found, widths = curves.widths(name, sd)
+    assert 0.8 <= widths.min() <= widths.max() <= 1.5
+    assert found.warnings == ()
+
+
+def test_fit_without_noise_says_whether_more_runs_would_narrow_it():
+    curve, parameters = curves.CURVES["logistic"]
+    priors = {f"p{k}": {"low": low, "high": high} for k, (_, low, high) in enumerate(parameters)}
+    observed = np.random.default_rng(5).normal(curve(100, 0.6, 9), 0.2)
+    found = fitted(
+        lambda v, rng: rng.normal(curve(*v.T[:, :, None]), 0.2), observed, priors, runs=2000
+    )
+    assert found.estimates[2].sd > 2 * 0.008  # the standard error of least squares
+    assert "more runs would still narrow" in found.warnings[0]
 
 
 @pytest.mark.parametrize("task", sbibm.TASKS)

@@ -97,6 +97,7 @@ def test_a_tuple_is_one_value_and_a_label_is_rounded(models):
     assert [label.rpartition("b-")[2] for label in done.runs["label"]] == ["0.3", "1.0"]
 
 
+@pytest.mark.nightly
 def test_search_takes_the_same_arguments(models):
     plain = {"model": models.bowl, "parameters": {"centre": 2}, "replicates": 2, "name": "s"}
     found = optimise(*ONLY_RUNS, metric="y:lower", factors={"x": range(4)}, **plain)

@@ -241,6 +241,7 @@ def test_paths_from_the_script_lead_into_each_run_s_copy(script, start, tmp_path
     assert str(tmp_path) not in (models / "f_from_cells.py").read_text()
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("top", "guarded", "is_reused"),
     [
@@ -268,6 +269,7 @@ def test_runs_of_the_imported_script_are_reused_only_if_they_were_right(
     assert len(quorumlab.experiments()) == (1 if is_reused else 2)
 
 
+@pytest.mark.nightly
 def test_edit_under_the_guard_extends_the_experiment(script, capsys):
     top = (
         "RUNS = %d\nA = [1]\ndef f(): return A[0]\ndef main(): sweep(f, name='e', replicates=RUNS)"

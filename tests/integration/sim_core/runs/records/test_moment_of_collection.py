@@ -182,12 +182,14 @@ def test_times_keep_their_zone():
     assert call("verify", "berlin").code == 0
 
 
+@pytest.mark.nightly
 def test_points_may_differ_in_their_zone():
     ran("-m", *DATED, "parameters.zone=Europe/Berlin,Asia/Tokyo", name="zones")
     days = pd.to_datetime(quorumlab.load("zones").table("diary")["day"], utc=True)
     assert days[6] == pd.Timestamp("2024-01-01", tz="Asia/Tokyo")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("rule", "kwargs", "said"),
     [

@@ -45,6 +45,7 @@ def test_extension_has_each_row_once_and_links_a_large_table():
     assert b"a private line" not in SMALL.read_bytes()
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("is_of_earlier_release", [False, True])
 def test_hosts_that_share_postgresql_share_no_sqlite_file(postgres, is_of_earlier_release):
     ledger = "ledger=postgresql", f"ledger.url='{postgres.create()}'"

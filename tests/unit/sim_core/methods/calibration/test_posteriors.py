@@ -4,7 +4,6 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from tests.support.calibration import curves
 from tests.support.calibration.fitting import CASES, IN_BED, coverage, fitted, normal, school
 
 FLAT = {"beta": {"low": 0.5, "high": 4}, "gamma": {"low": 0.1, "high": 1}}
@@ -163,13 +162,6 @@ def test_doubt_is_named(simulate, observed, priors, settings, warning):
     assert any(warning in text for text in found.warnings), found.warnings
 
 
-@pytest.mark.parametrize(("name", "sd"), [("line", 0.2), ("Hill", 1), ("two decays", 0.05)])
-def test_fitted_sd_converges_within_the_default_runs(name, sd):
-    found, widths = curves.widths(name, sd)
-    assert 0.8 <= widths.min() <= widths.max() <= 1.5
-    assert found.warnings == ()
-
-
 def test_precise_data_keep_both_of_two_equal_peaks():
     observed = 4 * TIMES + 5 + np.random.default_rng(0).normal(0, 0.01, 30)
     priors = {"a": {"low": -5, "high": 5}, "b": {"low": -50, "high": 50}}
@@ -178,14 +170,3 @@ def test_precise_data_keep_both_of_two_equal_peaks():
     )
     assert np.abs(found.draws["a"]) == pytest.approx(2, abs=0.001)
     assert np.mean(np.array(found.draws["a"]) > 0) == pytest.approx(0.5, abs=0.12)
-
-
-def test_fit_without_noise_says_whether_more_runs_would_narrow_it():
-    curve, parameters = curves.CURVES["logistic"]
-    priors = {f"p{k}": {"low": low, "high": high} for k, (_, low, high) in enumerate(parameters)}
-    observed = np.random.default_rng(5).normal(curve(100, 0.6, 9), 0.2)
-    found = fitted(
-        lambda v, rng: rng.normal(curve(*v.T[:, :, None]), 0.2), observed, priors, runs=2000
-    )
-    assert found.estimates[2].sd > 2 * 0.008  # the standard error of least squares
-    assert "more runs would still narrow" in found.warnings[0]
