@@ -32,7 +32,6 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import NoReturn
 
-from quorumlab.flows.earlier_release import for_this_release
 from quorumlab.flows.failed_extension import extension_failed, way_back
 from quorumlab.flows.lost_tables import restore_lost_tables
 from quorumlab.flows.services.experiment_pages import experiment_pages
@@ -41,7 +40,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.sim_core.text.causes import last_printed_error
 from quorumlab.tasks.compare import compare_points
@@ -67,22 +66,17 @@ from quorumlab.tasks.validate import validate
 from quorumlab.tasks.write_results import write_results
 
 
-def run_experiment(
-    config: ExperimentConfig,
-    points: Sequence[Point],
+def run_named(
+    named: NamedPlan,
     orchestrator: Orchestrator | None = None,
     *,
-    execute: bool = True,
     listener: ProgressListener | None = None,
 ) -> Outcome:
     """Run all replicates that have no result yet, for every point, and publish the results.
 
     Args:
-        config: The configuration of the experiment.
-        points: The points to run. If empty, the configuration itself is the only point.
+        named: The experiment, as `flows.launch` has planned and named it.
         orchestrator: Runs the stages. By default, they are called directly, without Prefect.
-        execute: If false, simulate nothing and report the stored results, as `report_experiment`
-            does.
         listener: Receives progress events.
 
     Raises:
@@ -90,28 +84,6 @@ def run_experiment(
         ServiceUnavailable: a required service does not start.
         RunFailed: a run failed, or was quarantined because it failed a check.
     """
-    if not execute:
-        name = config.experiment.name or plan_experiment(config, points).name
-        return expect_finished(report_experiment(name, config, orchestrator, listener=listener))
-    return run_named(unchecked_plan(config, points), orchestrator, listener=listener)
-
-
-def unchecked_plan(config: ExperimentConfig, points: Sequence[Point]) -> NamedPlan:
-    """Plan an experiment for a caller that bypasses `flows.launch`.
-
-    The name of the experiment is not yet checked against the ledger.
-    """
-    config, points = for_this_release(config, points)
-    return NamedPlan(config, points, plan_experiment(config, points))
-
-
-def run_named(
-    named: NamedPlan,
-    orchestrator: Orchestrator | None = None,
-    *,
-    listener: ProgressListener | None = None,
-) -> Outcome:
-    """Like `run_experiment`, for an experiment that is already planned and named."""
     config = named.config
     stages = orchestrator or Orchestrator()
     plan = stages.run(plan_experiment, config, named.points, named.first)

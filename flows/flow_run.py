@@ -34,7 +34,7 @@ from prefect.settings import (
 from prefect.utilities.annotations import opaque
 
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment
-from quorumlab.flows.experiment import expect_finished, report_experiment, run_named, unchecked_plan
+from quorumlab.flows.experiment import expect_finished, report_experiment, run_named
 from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
@@ -56,7 +56,6 @@ from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect import stages as prefect_tasks
 from quorumlab.tasks.prefect.answer_artifact import clear_page
 from quorumlab.tasks.prefect.artifacts import show_outcome
@@ -160,28 +159,6 @@ class FlowWork:
         return cls(named.name, named.config, named.points, listener, named)
 
 
-def _make_work(
-    config: ExperimentConfig,
-    points: Sequence[Point],
-    listener: ProgressListener | None,
-    *,
-    execute: bool,
-) -> FlowWork:
-    listener = listener or ProgressListener()
-    if execute:
-        return FlowWork.of(unchecked_plan(config, points), listener)
-    name = config.experiment.name or plan_experiment(config, points).name
-    return FlowWork(name, config, points, listener)
-
-
-def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
-    """Run an experiment as a flow, or as a subflow of the current flow.
-
-    The configuration must have been composed in this process. For the arguments, see `run_as_flow`.
-    """
-    _call_flow(_make_work(config, points, None, execute=execute))
-
-
 def _call_flow(work: FlowWork) -> None:
     """Start a flow run that does the work.
 
@@ -246,35 +223,17 @@ def run_in_flow(work: FlowWork) -> None:
     listener.stage("waiting for Prefect's server, two minutes at most")
 
 
-def run_as_flow(
-    config: ExperimentConfig,
-    points: Sequence[Point],
-    *,
-    execute: bool = True,
-    listener: ProgressListener | None = None,
-) -> None:
-    """Run the flow in this process. The work continues if Prefect's server stops.
+@logged_in()
+def run_named_as_flow(named: NamedPlan, listener: ProgressListener) -> None:
+    """Run an experiment as a flow in this process. The work continues if Prefect's server stops.
 
-    Args:
-        config: The configuration of the experiment.
-        points: The points to run. If empty, the configuration itself is the only point.
-        execute: If false, simulate nothing and report the stored results.
-        listener: Receives progress events.
+    Within another flow, it is a subflow.
 
     Raises:
         ServiceUnavailable: the server does not respond at the start.
-        QuorumlabError: see `run_experiment`.
+        QuorumlabError: see `flows.experiment.run_named`.
     """
-    _run_as_flow(_make_work(config, points, listener, execute=execute))
-
-
-def run_named_as_flow(named: NamedPlan, listener: ProgressListener) -> None:
-    """Like `run_as_flow`, for an experiment that is already planned and named."""
-    _run_as_flow(FlowWork.of(named, listener))
-
-
-@logged_in()
-def _run_as_flow(work: FlowWork) -> None:
+    work = FlowWork.of(named, listener)
     expect_server()
     # Heartbeats are turned off for a temporary server. That server ends with this process anyway,
     # and stopping Prefect's heartbeat takes up to a second.

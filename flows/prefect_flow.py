@@ -16,13 +16,7 @@ from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.flows.deployed.experiment_steps import deployed, run_composed, tell_flow
 from quorumlab.flows.deployed.run_names import given_name
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.flow_run import (
-    FlowWork,
-    PrefectOrchestrator,
-    call_flow,
-    run_as_flow,
-    run_in_flow,
-)
+from quorumlab.flows.flow_run import FlowWork, run_in_flow
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -35,8 +29,6 @@ from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.session import ProgressListener
-
-__all__ = ["PrefectOrchestrator", "call_flow", "experiment", "run_as_flow"]
 
 
 def _flow_run_name() -> str:
@@ -77,7 +69,7 @@ def experiment(
     Raises:
         ConfigurationError: a deployed flow would write outside its worker's workspace, or execute a
             program that is not registered.
-        QuorumlabError: see `run_experiment`.
+        QuorumlabError: see `flows.experiment.run_named`.
     """
     with deployed(), waiting_for_other_hosts(tell_flow):
         config = _checked_config(config, points)

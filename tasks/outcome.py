@@ -35,10 +35,6 @@ class SimulationEffort:
         return summarised(self.batches) if self.batches else None
 
 
-Effort = SimulationEffort
-"""The name of `SimulationEffort` before 0.3.0. Users' flows may have it in type annotations."""
-
-
 @dataclass(frozen=True)
 class Publication:
     """The MLflow runs to which an experiment was published."""
@@ -89,9 +85,3 @@ class Outcome:
     def comparison(self) -> Report | None:
         """The comparison with the baseline, if there is one."""
         return self.conclusion.comparison
-
-    # Fields from release 0.3.0, which users' flows may still read.
-    findings = property(lambda self: self.results)
-    calibration = property(lambda self: self.conclusion.analyses.get("calibration"))
-    optimisation = property(lambda self: self.conclusion.analyses.get("optimisation"))
-    sensitivity = property(lambda self: self.conclusion.analyses.get("sensitivity"))

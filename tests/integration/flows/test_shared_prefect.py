@@ -17,7 +17,8 @@ from typer import BadParameter
 from quorumlab.dashboard.components import links
 from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.prefect_flow import call_flow, experiment
+from quorumlab.flows.flow_run import run_named_as_flow
+from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
@@ -26,6 +27,8 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.folders.workspace_identity import provide_identity
 from quorumlab.tasks.prefect.flow_run_states import open_records, was_cancelled
 from quorumlab.tasks.service_processes import PREFECT, Service, start_time, write_services
+from quorumlab.tasks.session import ProgressListener
+from tests.support.commands.direct import unchecked_plan
 from tests.support.commands.inline import QUICK
 from tests.support.commands.program import call_prefect
 from tests.support.commands.warm import run_process
@@ -45,7 +48,8 @@ def test_reconcile_corrects_only_its_own_flow_runs(client, tmp_path, monkeypatch
     folder, quick = tmp_path / "workspace", [f"{key}={value}" for key, value in QUICK.items()]
 
     def left_running():
-        call_flow(*compose_experiment([*quick, *SMALL, f"workspace={folder}"]))
+        named = unchecked_plan(*compose_experiment([*quick, *SMALL, f"workspace={folder}"]))
+        run_named_as_flow(named, ProgressListener())
         ended = FlowRunFilter(name={"any_": ["shared"]}, state={"type": {"any_": ["COMPLETED"]}})
         (run,) = client.read_flow_runs(flow_run_filter=ended)
         client.set_flow_run_state(run.id, Running(), force=True)

@@ -1,7 +1,15 @@
 """Call the stages of an experiment directly, without the checks and services of a command."""
 
-from quorumlab.flows.experiment import expect_finished, report_experiment, run_named, unchecked_plan
+from quorumlab.flows.earlier_release import for_this_release
+from quorumlab.flows.experiment import expect_finished, report_experiment, run_named
+from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.plan import plan_experiment
+
+
+def unchecked_plan(config, points):
+    """Plan an experiment without looking up its name in the ledger."""
+    config, points = for_this_release(config, points)
+    return NamedPlan(config, points, plan_experiment(config, points))
 
 
 def run_experiment(config, points, orchestrator=None, *, execute=True, listener=None):

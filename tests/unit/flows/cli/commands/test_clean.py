@@ -18,7 +18,6 @@ from rich.console import Console
 from quorumlab.flows.clean_up import REPORT
 from quorumlab.flows.cli.commands.delete import delete_named
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import OwnershipLost, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import present
@@ -29,6 +28,7 @@ from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.result_folder import ResultFolder
+from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call, run_inline
 
 STEPS = 30
