@@ -33,7 +33,7 @@ def test_the_matrix_reaches_every_fault_point_of_the_code() -> None:
     points -= {
         "upgrade.copied",
         "upgrade.migrated",
-    }  # see tests/integration/sim_core/compat/releases
+    }  # see tests/integration/sim_core/ledger/earlier
     points.remove("write.exchange")  # see tests/integration/end_to_end/test_half_written.py
     assert points
     assert points == set(re.findall(r'"([a-z.]+):[\d{]', matrix))

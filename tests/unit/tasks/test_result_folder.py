@@ -8,7 +8,7 @@ import pytest
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine import fault_points
 from quorumlab.tasks.result_folder import RECORD, ResultFolder
-from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
+from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES
 
 
 def generate(folder, text, *names):

@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 
-from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES, OWN, SHOP
+from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES, OWN, SHOP
 from tests.support.browser.fixtures import serve
 from tests.support.commands.program import Program
 from tests.support.services.workspace_services import Services

@@ -13,14 +13,14 @@ import pytest
 import quorumlab
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.user_models.request import seed_of
-from tests.integration.sim_core.compat.releases.environment import in_their_environment
-from tests.integration.sim_core.compat.releases.reading import Reading, read
-from tests.integration.sim_core.compat.releases.used_project import (
+from tests.integration.sim_core.ledger.earlier.environment import in_their_environment
+from tests.integration.sim_core.ledger.earlier.reading import Reading, read
+from tests.integration.sim_core.ledger.earlier.used_project import (
     ARCHIVED,
     LAST_COMMANDS,
     WITH_AGENTS,
 )
-from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES, KEY_FILE, ORIGIN
+from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES, KEY_FILE, ORIGIN
 from tests.support.commands.inline import call
 
 N_REPEATED = {

@@ -10,7 +10,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
+from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program
 

@@ -17,11 +17,11 @@ from quorumlab.flows.cli.commands.reconcile import Repair, repair
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.mlflow.client import mlflow_client
-from tests.integration.sim_core.compat.releases.environment import (
+from tests.integration.sim_core.ledger.earlier.environment import (
     HAS_THEIR_LIBRARIES,
     in_their_environment,
 )
-from tests.integration.sim_core.compat.releases.write_workspaces import (
+from tests.integration.sim_core.ledger.earlier.write_workspaces import (
     CLINIC,
     COMMON,
     ORIGIN,

@@ -1,6 +1,6 @@
 """Let a release write the workspaces that later versions must open.
 
-    python -m tests.integration.sim_core.compat.releases.write_workspaces COMMIT CHECKOUT
+    python -m tests.integration.sim_core.ledger.earlier.write_workspaces COMMIT CHECKOUT
 
 CHECKOUT is a checkout of the release after `make setup-dev`. An archive has `workspace/`, a user's model,
 `ledger.sql` for PostgreSQL, and `expected.json`: the runs of each experiment as the release reported them,
@@ -33,7 +33,7 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.integration.sim_core.compat.releases.used_project import (
+from tests.integration.sim_core.ledger.earlier.used_project import (
     ARCHIVED,
     FILES,
     HISTORY,
