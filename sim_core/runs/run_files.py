@@ -43,6 +43,7 @@ from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.small_files import MAX_BYTES, SmallFiles, StoredFile
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.system.machine.files import replace
 
 PRINTED = "printed.txt"
 FAILURE = "failure.txt"
@@ -191,7 +192,7 @@ class RunFiles:
                     write_whole(folder / name, content)
             for name in segment.large_files:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
-                (arriving / content_hash(name)).replace(folder / name)
+                replace(arriving / content_hash(name), folder / name)
             for output in segment.outputs.entries if segment.outputs else ():
                 if output.stored_name in segment.files or output.stored_name in segment.large_files:
                     (folder / output.stored_name).chmod(output.mode & 0o777 | 0o600)

@@ -100,7 +100,7 @@ files:
 
   traffic/profiles.py: eade9b33e71f30fc74aa0b8e2b09e1c0
 
-  traffic/reading.py: 3121d3fd2e4bbb110d28047895ad31e9
+  traffic/reading.py: 2efd39b0287d5d2cfeb9851e13cead54
 
   traffic/replay.py: 279e0230d635a6966b2a74eb702f9608
 

@@ -97,8 +97,7 @@ def _shared(key: str, read: Callable[[], Rows]) -> Rows:
     rows = read()
     if folder.is_dir() and sum(column.nbytes for column in rows.values) > MIN_SHARED_BYTES:
         _save(rows, directory)
-        return _load(directory)
-    return rows
+    return _load(directory) if directory.is_dir() else rows
 
 
 def _save(rows: Rows, directory: Path) -> None:
@@ -108,13 +107,14 @@ def _save(rows: Rows, directory: Path) -> None:
     columns = np.lib.format.open_memmap(temporary / "values.npy", "w+", np.float64, shape)
     for k, column in enumerate(rows.values):
         columns[k] = column
+    del columns  # Windows renames no folder in which a file is open
     arrays = {name: part for name, part in vars(rows).items() if isinstance(part, np.ndarray)}
     codes = {f"codes{k}": part for k, part in enumerate(rows.codes)}
     np.savez(temporary / "arrays.npz", **arrays, **codes)  # type: ignore[arg-type]
     plain = {k: v for k, v in vars(rows).items() if k not in ("values", "codes", *arrays)}
     plain |= {"path": str(rows.path), "labels": sorted(rows.labels)}
     (temporary / "plain.json").write_text(json.dumps(plain))
-    with suppress(OSError):  # another process saved it first
+    with suppress(OSError):  # another process saved it first, or a virus scanner reads it
         temporary.rename(directory)
 
 

@@ -264,6 +264,22 @@ def test_large_tables_are_read_once_and_mapped(
     read_again()
 
 
+def test_large_table_is_read_although_its_folder_cannot_be_renamed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(*_: Path) -> None:
+        raise PermissionError("Windows refuses this while a file in the folder is open")
+
+    path = saved(tmp_path, "csv")
+    alone = read_rows(path, TableColumns())
+    monkeypatch.setattr(reading, "MIN_SHARED_BYTES", 10)
+    monkeypatch.setenv(TABLES_FOLDER, str(tmp_path))
+    monkeypatch.setattr(Path, "rename", refuse)
+    read_again()
+    np.testing.assert_equal(read_rows(path, TableColumns()).values, alone.values)
+    read_again()
+
+
 def test_of_larger_files_rows_are_taken_evenly(tmp_path: Path) -> None:
     text = "x,label\n" + "".join(f"{k},{('benign', 'scan')[k % 5 == 0]}\n" for k in range(300_000))
     rows = rows_of_text(tmp_path, text, max_mb=1)
