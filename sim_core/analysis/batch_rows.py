@@ -9,8 +9,10 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.categories import categories_of
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.run_formulas import is_length_ambiguous
 from quorumlab.sim_core.analysis.run_tables import RunTables, table_names
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.metrics.expressions import LENGTH, RUN_LENGTH
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.run_row import State
 
@@ -34,7 +36,7 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
         model_rows = model.of(run)
         agent_rows = agents.of(run)
         settings = _settings(run)
-        steps = sorted({*model_rows, *agent_rows}) or [run.steps]
+        steps = sorted({*model_rows, *agent_rows}) or [_n_steps(run)]
         metrics = {} if model_rows or agent_rows else _results(run, settings)
         every = run.config.get("collect", {}).get("every") or 0
         last = max(agent_rows, default=0)
@@ -58,10 +60,25 @@ def last_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[R
         if run.state == State.FINISHED:
             collected = model.of(run)
             settings = _settings(run)
-            step = max(collected, default=run.steps)
+            step = max(collected, default=_n_steps(run))
             row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
             own = _as_final(run, collected[step][-1]) if collected else _results(run, settings)
-            yield run, row | own
+            hiding = _metrics(run).items()  # a result takes the name of a parameter
+            yield run, row | {k: x for k, x in hiding if k in settings and x != row[k]} | own
+
+
+def column_of(metric: str, runs: Sequence[RunRecord]) -> str:
+    """Return the column of a metric. The number of steps leaves `length` to a parameter of that name."""
+    return RUN_LENGTH if metric == LENGTH and any(map(is_length_ambiguous, runs)) else metric
+
+
+def _metrics(run: RunRecord) -> Row:
+    return {column_of(name, [run]): value for name, value in run.metrics.items()}
+
+
+def _n_steps(run: RunRecord) -> int:
+    """Return the steps that a run has taken. `run.steps` includes those after it has stopped."""
+    return int(min(run.steps, run.details.get(LENGTH, run.steps)))
 
 
 def _as_final(run: RunRecord, collected: Row) -> Row:
@@ -78,7 +95,7 @@ def _results(run: RunRecord, settings: Row) -> Row:
     """Return the metrics, followed by the categories whose names are not already in use."""
     taken = {"RunId", "iteration", "Step", *settings, *run.metrics}
     categories = {name: value for name, value in categories_of(run).items() if name not in taken}
-    return {**run.metrics, **categories}
+    return {**_metrics(run), **categories}
 
 
 def _settings(run: RunRecord) -> Row:

@@ -22,7 +22,7 @@ import numpy as np
 import pandas as pd
 from pandas.api.types import is_numeric_dtype
 
-from quorumlab.sim_core.analysis.batch_rows import last_rows
+from quorumlab.sim_core.analysis.batch_rows import column_of, last_rows
 from quorumlab.sim_core.analysis.categories import categories_of, category_names
 from quorumlab.sim_core.analysis.frames import plain_factors, without_settings
 from quorumlab.sim_core.analysis.intervals import Interval
@@ -65,7 +65,7 @@ def _results(runs: Sequence[RunRecord]) -> Iterator[tuple[tuple[str, str], pd.Se
     """Yield the name, a fallback name and the values of each metric and category."""
     metrics = [name for name in metric_names(runs) if name not in RESOURCES]
     for metric in metrics:
-        name = own_name(metric)
+        name = own_name(column_of(metric, runs))
         values = [run.metrics.get(metric) for run in runs]
         yield (name, PREFIX + name), pd.Series(values, dtype=float)
     for name in category_names(runs):
@@ -95,7 +95,8 @@ def means_frame(
     points = [runs.get(label) for label in results.labels]
     varied = _columns(_of_point(run) if run else {} for run in points)
     fixed = _columns(_fixed(run, varied) if run else {} for run in points)
-    means = _means(results.points, metric_names(results.records))
+    of_metrics = _means(results.points, metric_names(results.records))
+    means = {column_of(name, [*runs.values()]): values for name, values in of_metrics.items()}
     for key in varied:
         name = key.removeprefix(SECTION)
         if name in means and _repeats(results.records, name, key):

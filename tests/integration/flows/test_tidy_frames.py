@@ -99,3 +99,37 @@ def test_row_has_the_result_of_the_run_if_the_model_collects_before_its_work(tmp
     write({"m.py": source})
     done = run(*QUICK, model="m.py:Pond", steps=2, replicates=1, quiet=True)
     assert done.to_frame()["level"].tolist() == done.means["level"].tolist() == [2]
+
+
+def test_result_takes_the_name_of_a_parameter_as_in_the_means(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(FILES | {"namesake.py": "def leak(model): return model.level + 100"})
+    named = ("collect.reporters=namesake.py", "+outcomes.rain='10 * level'")
+    usual = {"model": "m.py:Pond", "steps": 2, "replicates": 1, "quiet": True}
+    done = run(*QUICK, *named, parameters={"rain": [1, 2]}, **usual)
+    for frame in (done.to_frame(), done.means):
+        columns = frame[["parameters.rain", "rain", "leak"]]
+        assert columns.to_numpy().tolist() == [[1, 20, 102], [2, 40, 104]]
+
+
+@pytest.mark.parametrize("lengths", [[50], [50, 60]])
+def test_number_of_steps_does_not_hide_a_parameter_length(tmp_path, monkeypatch, lengths):
+    monkeypatch.chdir(tmp_path)
+    source = """
+        class Lane:
+            def __init__(self, length=1):
+                self.cars, self.running = 0, True
+
+            def step(self):
+                self.cars += 2
+                self.running = self.cars < 6
+
+            def metrics(self):
+                return {"cars": self.cars}
+    """
+    write({"m.py": source})
+    usual = {"model": "m.py:Lane", "steps": 9, "replicates": 1, "quiet": True}
+    done = run(*QUICK, parameters={"length": lengths}, **usual)
+    for frame in (done.to_frame(), done.means, pd.DataFrame(done)):
+        assert (frame["length"].tolist(), set(frame["run.length"])) == (lengths, {3})
+    assert set(done.to_frame()["Step"]) == set(pd.DataFrame(done)["Step"]) == {3}
