@@ -19,13 +19,12 @@ from collections.abc import Sequence
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunInvalid
 from quorumlab.sim_core.ledger.coverage import report_on
-from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import changed_runs, find_failures, finished_runs
 from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, tally
 from quorumlab.sim_core.model_interface.rules import CHAIN
-from quorumlab.sim_core.runs.run_row import DESCRIBED, State
+from quorumlab.sim_core.runs.run_row import DESCRIBED, RunRow, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
@@ -97,7 +96,7 @@ def try_new_expectations(session: Session, existing: Experiment) -> None:
         )
 
 
-def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport) -> None:
+def _mark_damage(session: Session, runs: Sequence[RunRow], report: ValidationReport) -> None:
     """Mark the runs with a broken hash chain as damaged, for all experiments.
 
     Any other validation failure affects only this experiment.
@@ -118,7 +117,7 @@ def uses_great_expectations(config: ExperimentConfig) -> bool:
     return config.validation.mode != "off" and config.orchestrator.kind != "none"
 
 
-def _build_report(session: Session, finished: Sequence[Run]) -> ValidationReport:
+def _build_report(session: Session, finished: Sequence[RunRow]) -> ValidationReport:
     ledger = session.ledger
     expectations = session.config.validation.expectations
     ledger_report = report_on(ledger, finished, _check_changed(session, finished))
@@ -138,14 +137,14 @@ def _build_report(session: Session, finished: Sequence[Run]) -> ValidationReport
 
 
 def _with_suites(
-    session: Session, finished: Sequence[Run], report: ValidationReport
+    session: Session, finished: Sequence[RunRow], report: ValidationReport
 ) -> ValidationReport:
     if not finished or not VALIDATOR.n_started:
         return with_suites(session.ledger, finished, report)
     return VALIDATOR.call(with_suites_in, session.workspace.folder, Checked.of(finished), report)
 
 
-def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:
+def _check_changed(session: Session, finished: Sequence[RunRow]) -> list[Failure]:
     """Check the runs that have changed, and record which of them have passed."""
     ledger = session.ledger
     changed = changed_runs(ledger, finished)

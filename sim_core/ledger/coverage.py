@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 
 from quorumlab.sim_core.config.ledger import DETAILS
-from quorumlab.sim_core.ledger.expectations import RUN, Run, rules_of
+from quorumlab.sim_core.ledger.expectations import RUN, rules_of
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import SERIES
@@ -23,19 +23,22 @@ from quorumlab.sim_core.ledger.validation_report import (
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC
 from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.runs.run_row import RunRow
 
 ALL_ENTRIES = "all entries"
 
 
-def by_model(runs: Sequence[Run]) -> dict[Model, list[Run]]:
+def by_model(runs: Sequence[RunRow]) -> dict[Model, list[RunRow]]:
     """Return the runs of each model."""
-    found = defaultdict[Model, list[Run]](list)
+    found = defaultdict[Model, list[RunRow]](list)
     for run in runs:
         found[model_of(run)].append(run)
     return found
 
 
-def report_on(ledger: Ledger, runs: Sequence[Run], failed: Sequence[Failure]) -> ValidationReport:
+def report_on(
+    ledger: Ledger, runs: Sequence[RunRow], failed: Sequence[Failure]
+) -> ValidationReport:
     """Return the report on runs that have these failures and no others."""
     broken = {failure.expectation for failure in failed}
     results = []

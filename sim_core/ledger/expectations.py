@@ -21,11 +21,8 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.rules import CHAIN, Query, Rules
-from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY
 
-Run = RunRow
-"""A row of `Ledger.runs_of`."""
 Kept = Callable[[str], frozenset[str]]
 """Maps `ledger.detail` to the entry kinds that are stored."""
 MISSING_BLOCKS = f"""

@@ -13,10 +13,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from quorumlab.sim_core.ledger import verify
-from quorumlab.sim_core.ledger.expectations import Run, rules_of
+from quorumlab.sim_core.ledger.expectations import rules_of
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY
 
 MAX_BLOCKS = 30_000
@@ -32,7 +33,7 @@ COUNTED_OUT = """
     ) AS used JOIN run ON run.id = used.id"""
 
 
-def batch_queries(model: Model, runs: Sequence[Run]) -> list[str]:
+def batch_queries(model: Model, runs: Sequence[RunRow]) -> list[str]:
     """Return `{batch}` subqueries that together select some runs of a model, each of them once."""
     rules = rules_of(model)
     has_own_columns = bool(runs and rules.settings(runs[0]))

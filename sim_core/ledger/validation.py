@@ -20,13 +20,14 @@ from pathlib import Path
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.coverage import by_model, report_on
-from quorumlab.sim_core.ledger.expectations import Run, rules_of
+from quorumlab.sim_core.ledger.expectations import rules_of
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport
 from quorumlab.sim_core.ledger.verify import in_batches, verify_runs
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.rules import CHAIN, Compared, Rules
+from quorumlab.sim_core.runs.run_row import RunRow
 
 FINGERPRINTED = attrgetter(
     "run_key",
@@ -47,20 +48,20 @@ Broken = tuple[str, str, int, str]
 """Expectation, run key, number of violations, and a description of the first."""
 
 
-def finished_runs(ledger: Ledger, experiment: str) -> list[Run]:
+def finished_runs(ledger: Ledger, experiment: str) -> list[RunRow]:
     """Return an experiment's runs that have reached their horizon."""
     return [run for run in ledger.runs_of(experiment) if run.has_result]
 
 
 def validate_runs(
-    ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None] = lambda _: None
+    ledger: Ledger, runs: Sequence[RunRow], on_progress: Callable[[int], None] = lambda _: None
 ) -> ValidationReport:
     """Return the report on runs of `finished_runs`, see `find_failures`."""
     return report_on(ledger, runs, find_failures(ledger, runs, on_progress))
 
 
 def find_failures(
-    ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None]
+    ledger: Ledger, runs: Sequence[RunRow], on_progress: Callable[[int], None]
 ) -> list[Failure]:
     """Return the rules that runs break. `on_progress` gets the number of runs done after each batch."""
     failed: list[Failure] = []
@@ -79,7 +80,7 @@ def find_failures(
     return failed
 
 
-def ask_database(ledger: Ledger, rules: Rules, runs: Sequence[Run]) -> Iterator[Broken]:
+def ask_database(ledger: Ledger, rules: Rules, runs: Sequence[RunRow]) -> Iterator[Broken]:
     """Execute the rules' queries and yield the violations."""
     with ledger.reading() as connection:
         if connection.exec_driver_sql(f"{rules.violations(runs)} LIMIT 1").first() is None:
@@ -92,8 +93,8 @@ def ask_database(ledger: Ledger, rules: Rules, runs: Sequence[Run]) -> Iterator[
 
 
 def compare_runs(
-    ledger: Ledger, rules: Rules, runs: Sequence[Run]
-) -> Iterator[tuple[str, Run, list[Compared]]]:
+    ledger: Ledger, rules: Rules, runs: Sequence[RunRow]
+) -> Iterator[tuple[str, RunRow, list[Compared]]]:
     """Check the hash chain and the non-SQL rules. Yield rule, run and mismatches for each failure."""
     breaks = verify_runs(ledger, runs)
     with ledger.reading() as connection:
@@ -104,7 +105,7 @@ def compare_runs(
             yield from ((name, run, found) for name, found in mismatches.items() if found)
 
 
-def changed_runs(ledger: Ledger, runs: Sequence[Run]) -> dict[int, str]:
+def changed_runs(ledger: Ledger, runs: Sequence[RunRow]) -> dict[int, str]:
     """Return the fingerprints of runs that changed since they passed validation, by run id.
 
     A run is unchanged if its fingerprint equals the stored one and its hash chain verifies.
@@ -114,7 +115,7 @@ def changed_runs(ledger: Ledger, runs: Sequence[Run]) -> dict[int, str]:
     return changed | {run.id: _fingerprint(run) for run in runs if run.id in broken}
 
 
-def _fingerprint(run: Run) -> str:
+def _fingerprint(run: RunRow) -> str:
     content = hash_of_rules(model_of(run)), FINGERPRINTED(run)
     return hashlib.sha256(repr(content).encode()).hexdigest()
 

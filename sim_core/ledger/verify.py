@@ -31,7 +31,6 @@ from sqlalchemy import Connection, select
 
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.experiments import LINKS, among
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.rows import Row, pack_records
@@ -43,6 +42,7 @@ from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY, series_digests
 from quorumlab.sim_core.text.messages import shown
 
@@ -73,7 +73,7 @@ def verify_run(ledger: Ledger, run: Columns) -> Break | None:
     return _verify(ledger, [run["id"]]).get(run["id"])
 
 
-def verify_runs(ledger: Ledger, runs: Iterable[Run]) -> dict[int, Break]:
+def verify_runs(ledger: Ledger, runs: Iterable[RunRow]) -> dict[int, Break]:
     """Return the first break of each run whose hash chain is invalid, by run id.
 
     Recomputes the run key from configuration, seed and replicate, the digests of stored entry kinds
@@ -92,9 +92,9 @@ def runs_at_once(model: Model, steps: int) -> int:
     return max(1, min(MAX_RUNS, MAX_BLOCKS // max(1, n_blocks)))
 
 
-def in_batches(runs: Iterable[Run]) -> Iterator[list[Run]]:
+def in_batches(runs: Iterable[RunRow]) -> Iterator[list[RunRow]]:
     """Yield runs in id order, in batches that `runs_at_once` allows."""
-    batch: list[Run] = []
+    batch: list[RunRow] = []
     most = MAX_RUNS
     for run in sorted(runs, key=attrgetter("id")):
         own = runs_at_once(model_of(run), stored_steps(run.steps, run.details))

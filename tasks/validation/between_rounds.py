@@ -16,11 +16,10 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
-from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
-from quorumlab.sim_core.runs.run_row import is_damage
+from quorumlab.sim_core.runs.run_row import RunRow, is_damage
 from quorumlab.tasks.validation.scope import is_final
 from quorumlab.tasks.validation.user_expectations import check_expectations
 
@@ -49,7 +48,7 @@ class Steering:
         self._judged = set[str]()
         self._reasons = dict[str, str]()
 
-    def failing(self, runs: Sequence[Run]) -> dict[str, str]:
+    def failing(self, runs: Sequence[RunRow]) -> dict[str, str]:
         """Return the keys of the runs that fail, with a reason for each."""
         undamaged = [run for run in runs if not is_damage(run.state, run.error)]
         if new := [run for run in undamaged if run.run_key not in self._judged]:
@@ -62,7 +61,7 @@ class Steering:
                 self._judged.update(run.run_key for run in new)
         return self._reasons | _reasons(self._check(runs, self._metric_checks))
 
-    def _check(self, runs: Sequence[Run], checks: Sequence[OwnExpectation]) -> ValidationReport:
+    def _check(self, runs: Sequence[RunRow], checks: Sequence[OwnExpectation]) -> ValidationReport:
         return check_expectations(self._ledger, runs, checks, are_all=False)
 
     def quarantine_failing(self, name: str) -> None:

@@ -21,12 +21,13 @@ from quorumlab.sim_core.errors import ValidationFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.coverage import by_model
 from quorumlab.sim_core.ledger.engine import reading_url
-from quorumlab.sim_core.ledger.expectations import LedgerRules, Run, rules_of
+from quorumlab.sim_core.ledger.expectations import LedgerRules, rules_of
 from quorumlab.sim_core.ledger.selection import batch_queries
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.tasks.prepared_pool import PreparedPool
 from quorumlab.tasks.validation.library import (
     batches_of_frames,
@@ -58,7 +59,7 @@ class Checked(NamedTuple):
     """SQL subqueries that select the runs in the ledger."""
 
     @classmethod
-    def of(cls, runs: Sequence[Run]) -> Checked:
+    def of(cls, runs: Sequence[RunRow]) -> Checked:
         """Summarize a non-empty sequence of runs."""
         # Only a damaged run can have a different model.
         model, model_runs = next(iter(by_model(runs).items()))
@@ -66,13 +67,15 @@ class Checked(NamedTuple):
 
 
 def validate_with_great_expectations(
-    ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None] = lambda _: None
+    ledger: Ledger, runs: Sequence[RunRow], on_progress: Callable[[int], None] = lambda _: None
 ) -> ValidationReport:
     """Run `validate_runs`, and add the Great Expectations suites to its report."""
     return with_suites(ledger, runs, validate_runs(ledger, runs, on_progress))
 
 
-def with_suites(ledger: Ledger, runs: Sequence[Run], report: ValidationReport) -> ValidationReport:
+def with_suites(
+    ledger: Ledger, runs: Sequence[RunRow], report: ValidationReport
+) -> ValidationReport:
     """Return a ledger validation report with the Great Expectations suites and results added.
 
     Raises:

@@ -20,7 +20,6 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.config.validation import RUNS, STEPS, OwnExpectation
-from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation_report import (
     NOT_CHECKED,
@@ -28,6 +27,7 @@ from quorumlab.sim_core.ledger.validation_report import (
     RuleResult,
     status_of,
 )
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.validation.library import batches_of_frames, error_of
 from quorumlab.tasks.validation.scope import Scope, scope_of
@@ -115,7 +115,7 @@ class Check:
             where = f"row {part.rows.index[position]} (from 0)"
         return f"{where}: {values}"
 
-    def judged(self, runs: Sequence[Run]) -> Judged:
+    def judged(self, runs: Sequence[RunRow]) -> Judged:
         """Return the verdict, with the failures in the order of the runs."""
         expectation = self.own
         keys = (run.run_key for run in runs if run.run_key in self._first_detail)
@@ -152,7 +152,7 @@ def _describe_observed(result: Mapping[str, Any]) -> str:
 
 
 def check_table(
-    great_expectations: Any, ledger: Ledger, runs: Sequence[Run], checks: Sequence[Check]
+    great_expectations: Any, ledger: Ledger, runs: Sequence[RunRow], checks: Sequence[Check]
 ) -> list[str]:
     """Apply checks that all refer to the same table.
 
@@ -186,21 +186,21 @@ class TableChecks:
             dict.fromkeys(name for check in checks for name in check.own.columns)
         )
 
-    def check_runs(self, runs: Sequence[Run]) -> list[str]:
+    def check_runs(self, runs: Sequence[RunRow]) -> list[str]:
         """Check the table `runs`, and return its columns."""
         all_runs = table_of_runs(runs)
         names = list(all_runs.rows.columns)
         all_runs = self._with_missing_columns(all_runs)
         for check in (*self._checks[Scope.ROW], *self._checks[Scope.EXPERIMENT]):
             self._run_check(check, [all_runs])
-        points = defaultdict[int, list[Run]](list)
+        points = defaultdict[int, list[RunRow]](list)
         for run in runs if self._checks[Scope.GROUP] else ():
             points[run.point].append(run)
         for part in map(table_of_runs, points.values()):
             self._check_group(self._with_missing_columns(part), list(part.rows.columns))
         return names
 
-    def check_each_run(self, ledger: Ledger, runs: Sequence[Run], table: str) -> list[str]:
+    def check_each_run(self, ledger: Ledger, runs: Sequence[RunRow], table: str) -> list[str]:
         """Check a table other than `runs`. Return the columns that occur in at least one run."""
         seen_columns: dict[str, None] = {}
         waiting = list[Part]()

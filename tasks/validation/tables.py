@@ -17,7 +17,6 @@ import pyarrow.parquet as pq
 
 from quorumlab.sim_core.config.validation import RUNS, STEPS
 from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger
@@ -27,6 +26,7 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.small_files import StoredFile
 
 STEPS_AT_ONCE = 50_000
@@ -40,7 +40,7 @@ class Part(NamedTuple):
     rows: pd.DataFrame
 
 
-def table_names(runs: Sequence[Run]) -> list[str]:
+def table_names(runs: Sequence[RunRow]) -> list[str]:
     """Return the names of the tables that any of the runs has."""
     return [
         RUNS,
@@ -55,7 +55,7 @@ def table_names(runs: Sequence[Run]) -> list[str]:
     ]
 
 
-def table_of_runs(runs: Sequence[Run]) -> Part:
+def table_of_runs(runs: Sequence[RunRow]) -> Part:
     """Return the key and the metrics of each run."""
     keys = [run.run_key for run in runs]
     metrics = pd.DataFrame([under_own_names(run.metrics, ["run"]) for run in runs], dtype=float)
@@ -63,7 +63,7 @@ def table_of_runs(runs: Sequence[Run]) -> Part:
 
 
 def read_table(
-    ledger: Ledger, runs: Sequence[Run], name: str, wanted: Collection[str]
+    ledger: Ledger, runs: Sequence[RunRow], name: str, wanted: Collection[str]
 ) -> Iterator[tuple[Part, list[str]]]:
     """Yield, for each run, the wanted columns of its table and the names of all the columns.
 
@@ -97,7 +97,7 @@ def read_table(
         yield Part([run.run_key], rows), names
 
 
-def unseen_steps(runs: Sequence[Run], table: str) -> str | None:
+def unseen_steps(runs: Sequence[RunRow], table: str) -> str | None:
     """Return a caveat if a table omits some steps, otherwise None.
 
     The caveat tells the user that a check did not cover every step.
@@ -131,7 +131,7 @@ def _as_tuple(value: object) -> object:
 
 
 def _steps(
-    ledger: Ledger, runs: Sequence[Run], wanted: Collection[str]
+    ledger: Ledger, runs: Sequence[RunRow], wanted: Collection[str]
 ) -> Iterator[tuple[int, pd.DataFrame]]:
     """Yield the ID and the step table of each run.
 
@@ -156,7 +156,7 @@ def _steps(
 
 
 @contextmanager
-def _opened(ledger: Ledger, run: Run, name: str) -> Iterator[pq.ParquetFile]:
+def _opened(ledger: Ledger, run: RunRow, name: str) -> Iterator[pq.ParquetFile]:
     folder = RunFiles(ledger.workspace).of(run.run_key, run.horizon, run.attempt)
     stored = StoredFile(folder, table_file(name, descriptions(run.details)))
     try:

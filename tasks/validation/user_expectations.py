@@ -9,9 +9,9 @@ from typing import Any
 from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
 from quorumlab.sim_core.errors import ConfigurationError, UserError, ValidationFailed
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.text.messages import expect_known, shortened
 from quorumlab.tasks.validation.library import imported_quietly
 from quorumlab.tasks.validation.suites import Judged, suite_result
@@ -64,7 +64,7 @@ def _convert_expectation(expectation: OwnExpectation) -> Any:
 
 def check_expectations(
     ledger: Ledger,
-    runs: Sequence[Run],
+    runs: Sequence[RunRow],
     expectations: Sequence[OwnExpectation],
     *,
     breaking_rules: Collection[str] = (),
