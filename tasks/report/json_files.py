@@ -14,7 +14,6 @@ memory.
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 from collections.abc import Iterator
@@ -35,20 +34,11 @@ NULL_PARAMETER = re.compile(rb'"parameters\.(?:[^"\\]|\\.)*":null')
 
 A document is encoded a second time only if this pattern matches.
 """
-ESCAPE = "quorumlab.json"
-"""Name of the codec error handler that writes non-ASCII characters as JSON escapes."""
+NOT_ASCII = re.compile(r"[^\x00-\x7f]+")
 ITEMS_AT_ONCE = 500
 BYTES_AT_ONCE = 2**18
 END_OF_LIST = b"\n  ]"
 END_OF_ITEM = b"\n    },"
-
-
-def _escaped(error: UnicodeError) -> tuple[str, int]:
-    assert isinstance(error, UnicodeEncodeError)
-    return json.dumps(error.object[error.start : error.end])[1:-1], error.end
-
-
-codecs.register_error(ESCAPE, _escaped)
 
 
 def read_json(path: Path) -> Any:
@@ -158,7 +148,7 @@ def _encoded(content: object) -> bytes:
         if NULL_PARAMETER.search(text):
             text = msgspec.json.encode(_keeping_parameters(content), enc_hook=_as_float)
         if not text.isascii():
-            text = text.decode().encode("ascii", ESCAPE)
+            text = NOT_ASCII.sub(lambda found: json.dumps(found[0])[1:-1], text.decode()).encode()
         return msgspec.json.format(text, indent=2)
     except UnicodeEncodeError:  # a file name, for instance, need not be valid Unicode
         return json.dumps(for_json(content), indent=2, allow_nan=False).encode()
