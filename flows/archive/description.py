@@ -21,7 +21,9 @@ from quorumlab.flows.archive.container import (
     Manifest,
     files_in,
 )
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.markdown import findings_in_markdown
@@ -104,9 +106,14 @@ def _read_citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
     """Return the licence and the authors from a `CITATION.cff`.
 
     Both are empty if the file is absent or invalid.
+
+    Raises:
+        UserError: it is not UTF-8.
     """
     try:
-        citation = yaml.safe_load(file.read_bytes()) if file else None
+        citation = yaml.safe_load(decoded(file.read_bytes())) if file else None
+    except NotUtf8 as error:
+        raise UserError(f"CITATION.cff: {error}") from None
     except (yaml.YAMLError, ValueError):
         citation = None
     if not isinstance(citation, dict):

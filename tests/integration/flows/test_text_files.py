@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, write
 
 ONE_RUN = "experiment.replicates=1"
@@ -44,6 +45,15 @@ def test_file_is_refused_until_it_is_saved_as_utf_8(name):
         assert "is not UTF-8 text. Save it as UTF-8" in done.err
     file.write_text(text, "utf-8-sig")
     assert ran("--model", *settings, ONE_RUN).values("length") == [3]
+
+
+def test_archive_does_not_lose_the_authors_of_an_undecodable_citation():
+    Path("CITATION.cff").write_text("authors: [{name: Süß}]", "cp1252")
+    ran("--model", "m.py:length", ONE_RUN, name="a")
+    done = call("archive", "a", "a.zip")
+    assert done.code == 2, done.out + done.err
+    assert "CITATION.cff: line 1 is not UTF-8 text" in done.err
+    assert not Path("a.zip").exists()
 
 
 @pytest.mark.parametrize("collect", [(), ("collect.file=out.txt",)])
