@@ -140,7 +140,11 @@ def own_files(workspace: Path) -> set[Path]:
 
 @cache
 def _files_of_tee() -> frozenset[str]:
-    """Return the files to which a `tee` in this process's pipeline writes."""
+    """Return the files to which a `tee` in this process's pipeline writes.
+
+    Such a file grows with all that is printed. If it counted as an input, it would stop each round
+    of `--watch`, and fail the runs of a program whose reading cannot be observed.
+    """
     files: set[str] = set()
     for pid in psutil.pids():
         with suppress(OSError, psutil.Error):  # it has ended, or is another user's
