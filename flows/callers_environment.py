@@ -11,7 +11,7 @@ quorumlab's Ray.
 Some libraries read a variable only once in a process, as Ray does with its token. The next call
 therefore starts with the values that quorumlab set in the previous call, except for variables that
 the caller has changed in between. The variables in `KEPT` are not restored, because the libraries'
-background threads outlive the call.
+background threads outlive the call. Neither are those for proxies.
 """
 
 from __future__ import annotations
@@ -30,12 +30,10 @@ KEPT = (
     "PREFECT_SERVER_ANALYTICS_ENABLED",
     "PREFECT_SERVER_UI_SHOW_PROMOTIONAL_CONTENT",
     "RAY_USAGE_STATS_ENABLED",
-    "NO_PROXY",
-    "no_proxy",
 )
 """Variables that keep libraries from contacting outside servers. See docs/reference/api.md."""
 BORROWED = re.compile(
-    r"_?(PREFECT|RAY|MLFLOW|QUORUMLAB|KMP)_.*|(?i:.*_proxy)|SSL_CERT_FILE|.*_CA_BUNDLE|HOME"
+    r"_?(PREFECT|RAY|MLFLOW|QUORUMLAB|KMP)_.*|HOME"
     r"|PYTHONBREAKPOINT|SF_PARTNER"  # Ray and Great Expectations set these
 )
 """The variables that a call may change. Another thread of the caller may set any other variable."""

@@ -8,27 +8,24 @@ ends.
 
 from __future__ import annotations
 
-import codecs
 import errno
 import gc
 import io
 import logging
 import os
-import select
 import sys
 from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 from threading import Event
-from typing import IO, TYPE_CHECKING, Any, NoReturn
+from typing import IO, Any, NoReturn
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
-
-if TYPE_CHECKING:
-    from _typeshed import ReadableBuffer
+from quorumlab.sim_core.system.machine.proxies import exempt_loopback
+from quorumlab.sim_core.text.messages import without_logins
 
 SETTINGS = {
     "DO_NOT_TRACK": "true",
@@ -58,7 +55,8 @@ The folder holds data that is already parsed. The variable's name is repeated he
 imported from the model's settings, because those are slow to import.
 """
 JUPYTERS_BACKEND = "matplotlib_inline"
-LOOPBACK = ("127.0.0.1", "localhost", "::1")
+CLOSED_PIPE = (errno.EPIPE, errno.EINVAL)
+"""What writing to a closed pipe gives on Unix and on Windows."""
 UNDELIVERABLE = Event()
 """Set when Prefect's server is down, so that this process does not wait for it at exit.
 
@@ -66,88 +64,39 @@ Waiting would delay the exit by minutes.
 """
 
 
-PLAINLY = "quorumlab-plainly"
-"""The handler for characters that an encoding lacks, as that of a file on Windows does."""
+class Output:
+    """A standard stream that never raises.
 
-
-def _plainly(error: UnicodeError) -> tuple[str, int]:
-    """Return `#` for each block of a bar, and `?` for other characters."""
-    assert isinstance(error, UnicodeEncodeError)
-    lacking = error.object[error.start : error.end]
-    return "".join("#" if each == "\N{FULL BLOCK}" else "?" for each in lacking), error.end
-
-
-codecs.register_error(PLAINLY, _plainly)
-
-
-class Output(io.FileIO):
-    """A standard output or error stream that never raises.
-
-    A closed pipe or a full disk must not end an experiment.
+    A closed pipe, a full disk or a character that the encoding lacks must not end an experiment.
     """
 
-    _is_complete = True
+    def __init__(self, stream: IO[str] | None) -> None:
+        self._stream = getattr(stream, "rich_proxied_file", stream) or io.StringIO()
+        self._is_complete = True
 
-    def write(self, content: ReadableBuffer, /) -> int:
-        """Write the content. If writing fails, discard the content."""
+    def write(self, text: str) -> int:
+        """Write the text at once. If that fails, discard it."""
+        encoding = getattr(self._stream, "encoding", None) or "utf-8"
         try:
-            written: int | None
-            while (written := super().write(content)) is None:  # a non-blocking pipe is full
-                select.select([], [self], [])
+            self._stream.write(text.encode(encoding, "replace").decode(encoding))
+            self._stream.flush()
         except OSError as error:
-            was_complete = self._is_complete
-            self._is_complete = False
-            if was_complete and error.errno != errno.EPIPE and self.fileno() == 1:
+            if self._is_complete and error.errno not in CLOSED_PIPE:
                 # A progress display redirects `sys.stderr` to the stream that has just failed.
                 with suppress(OSError):  # stderr has failed too
                     os.write(2, f"quorumlab: warning: output is lost: {error.strerror}\n".encode())
-            _discard_if_gone(self, error)
-            return memoryview(content).nbytes
-        return written
-
-
-class CallersOutput:
-    """The standard output of a script that calls quorumlab. Like `Output`, it never raises."""
-
-    def __init__(self) -> None:
-        self._stream = getattr(sys.stdout, "rich_proxied_file", sys.stdout) or io.StringIO()
-
-    def write(self, text: str) -> int:
-        """Write the text at once, in the stream's encoding. If that fails, discard it."""
-        try:
-            encoding = getattr(self._stream, "encoding", None) or "utf-8"
-            self._stream.write(text.encode(encoding, PLAINLY).decode(encoding))
-            self._stream.flush()
-        except OSError as error:
-            _discard_if_gone(self._stream, error)
+            self._is_complete = False
+            if error.errno in (*CLOSED_PIPE, errno.EIO):  # also for libraries and child processes
+                with Path(os.devnull).open("wb") as nowhere:
+                    os.dup2(nowhere.fileno(), self._stream.fileno())
         return len(text)
 
     def flush(self) -> None:
-        """Flush the caller's buffered output."""
+        """Write what others have left in the stream's buffer."""
         self.write("")
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._stream, name)
-
-
-def _discard_if_gone(stream: IO[Any], error: OSError) -> None:
-    """If the terminal or pipe has been closed, replace it with the null device.
-
-    The replacement also applies to libraries and child processes.
-    """
-    if error.errno in (errno.EIO, errno.EPIPE):
-        with Path(os.devnull).open("wb") as nowhere:
-            os.dup2(nowhere.fileno(), stream.fileno())
-
-
-def _open_output(descriptor: int) -> io.TextIOWrapper:
-    """Return a text stream that replaces characters which the terminal or log cannot show."""
-    return io.TextIOWrapper(
-        io.BufferedWriter(Output(descriptor, "w", closefd=False)),
-        encoding=getattr(sys.__stdout__, "encoding", "utf-8"),
-        errors=PLAINLY,
-        line_buffering=True,
-    )
 
 
 def prepare_process() -> None:
@@ -159,10 +108,11 @@ def prepare_process() -> None:
             # The descriptor is closed, so the next file to be opened would get its number.
             os.set_inheritable(os.open(os.devnull, os.O_RDWR), True)
     sys.stdin = sys.stdin or os.fdopen(0)
-    if not IS_UNIX and isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors=PLAINLY)  # a Windows console would misread plain bytes
-    elif sys.stdout is sys.__stdout__:  # keep a stream that a Python caller has installed
-        sys.stdout, sys.stderr = (_open_output(descriptor) for descriptor in (1, 2))
+    if sys.stdout is sys.__stdout__:  # keep a stream that a Python caller has installed
+        if IS_UNIX:  # a parent may have made its pipe non-blocking, and a full one would lose text
+            os.set_blocking(1, True)
+        sys.stdout = Output(sys.stdout or os.fdopen(1, "w", closefd=False))
+        sys.stderr = Output(sys.stderr or os.fdopen(2, "w", closefd=False))
     try:
         Path.cwd()
     except FileNotFoundError:
@@ -182,22 +132,9 @@ def prepare_process() -> None:
 def correct_inherited_settings() -> None:
     """Correct inherited environment variables that would make libraries fail.
 
-    These are the variables for proxies, certificates, Matplotlib, Prefect's address and home folders.
+    These are `NO_PROXY`, and the variables for Matplotlib, Prefect's address and home folders.
     """
-    direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or ""
-    hosts = [host.strip() for host in direct.split(",") if host.strip()]
-    if "*" not in hosts:
-        direct = ",".join(dict.fromkeys([*hosts, *LOOPBACK]))
-        os.environ |= {"no_proxy": direct, "NO_PROXY": direct}
-    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
-        scheme, _, place = os.environ[name].partition("://")
-        if not (place and scheme.startswith("socks")):
-            continue
-        if scheme == "socks" or not any(map(find_spec, ("socksio", "socks"))):
-            os.environ[name] = f"http://{place}"  # most such proxies speak HTTP as well
-    for name in ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"):
-        if not os.access(os.environ.get(name, "/"), os.R_OK):
-            del os.environ[name]
+    exempt_loopback()
     if JUPYTERS_BACKEND in os.environ.get("MPLBACKEND", "") and not find_spec(JUPYTERS_BACKEND):
         os.environ["MPLBACKEND"] = "Agg"  # a notebook has started a script in another environment
     if url := os.environ.get("PREFECT_API_URL"):
@@ -208,6 +145,28 @@ def correct_inherited_settings() -> None:
         os.environ["HOME"] = str(private_folder())
     if "PREFECT_HOME" not in os.environ and not is_writable("~/.prefect"):
         os.environ["PREFECT_HOME"] = str(private_folder())
+
+
+def expect_usable_by_prefect() -> None:
+    """Refuse a proxy or certificates with which Prefect's client cannot start, even for this host.
+
+    Raises:
+        UserError: one of these environment variables is wrong.
+    """
+    import httpx
+
+    certificates = os.environ.get("SSL_CERT_FILE")
+    try:
+        httpx.Client(verify=bool(certificates)).close()  # reading certificates takes 60 ms
+    except (ValueError, httpx.InvalidURL) as error:
+        raise UserError(
+            f"Prefect cannot use your proxy: {without_logins(str(error))}. In ALL_PROXY, HTTP_PROXY "
+            "and HTTPS_PROXY, also in lower case, write http://HOST:PORT or socks5://HOST:PORT"
+        ) from error
+    except OSError as error:
+        raise UserError(
+            f"SSL_CERT_FILE={certificates} cannot be read: {error.strerror}. Correct or unset it"
+        ) from error
 
 
 def api_url(address: str) -> str:

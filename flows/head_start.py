@@ -20,7 +20,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from quorumlab.flows.environment import prepare_environment
+from quorumlab.flows.environment import expect_usable_by_prefect, prepare_environment
 from quorumlab.tasks.fork_servers import allow_forks, fork_server, importing_for_children, may_fork
 
 OF_WORKERS = ("quorumlab.tasks.execution.worker_process",)
@@ -65,6 +65,8 @@ def start_services(values: Mapping[str, Any]) -> None:
 
     workspace = Path(str(values.get("workspace")))
     prepare_environment(workspace)  # Prefect reads the environment on import
+    with importing_for_children(keeps_server=False):
+        expect_usable_by_prefect()  # it imports httpx
     if may_fork():
         with importing_for_children():
             _import((*OF_HELPERS, "prefect.flow_engine"))

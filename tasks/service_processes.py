@@ -204,12 +204,13 @@ def silence_of(url: str) -> str | None:
     """Return why a request to a URL fails; None if the server responds with a success status."""
     import httpx
 
+    is_remote = not url.startswith(f"http://{HOST}:")
     try:
-        with httpx.stream("GET", url, timeout=ANSWER_SECONDS) as response:
+        with httpx.stream("GET", url, timeout=ANSWER_SECONDS, trust_env=is_remote) as response:
             response.raise_for_status()
     except httpx.HTTPStatusError as error:
         return f"status {error.response.status_code}"
-    except (httpx.HTTPError, httpx.InvalidURL) as error:
+    except (httpx.HTTPError, httpx.InvalidURL, OSError, ValueError) as error:  # also a wrong proxy
         return str(error) or type(error).__name__
     return None
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import re
+import sys
 import warnings
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
@@ -22,7 +23,7 @@ from quorumlab.flows.callers_environment import borrowed_environment
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
 from quorumlab.flows.config.overrides import override_value
-from quorumlab.flows.environment import CallersOutput
+from quorumlab.flows.environment import Output
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.python.batch_results import BatchResults
 from quorumlab.flows.python.load_results import experiments, load
@@ -372,7 +373,7 @@ def _launch_and_load(
             if failure is not None and not raise_on_failure:
                 progress.failed(str(failure))
     else:
-        output: Any = CallersOutput()
+        output: Any = Output(sys.stdout)
         console = Console(file=output, quiet=quiet, highlight=False, force_jupyter=False)
         for warning in argument_warnings:
             show_warning(warning, console)

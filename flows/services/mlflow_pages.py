@@ -124,7 +124,7 @@ def _search_points(
                 response = http.post("runs/search", json=request).raise_for_status().json()
                 if response.get("runs"):
                     return list(response["runs"])
-    except httpx.HTTPError as error:
+    except (httpx.HTTPError, OSError, ValueError) as error:  # also a wrong proxy or certificate
         raise ServiceUnavailable(f"MLflow does not answer: {without_logins(str(error))}") from error
     return []
 
@@ -181,7 +181,7 @@ def live_link(session: Session) -> str | None:
             timeout=LINK_SECONDS,
         )
         experiment_id = int(response.raise_for_status().json()["experiment"]["experiment_id"])
-    except (httpx.HTTPError, ValueError, KeyError):  # publishing reports an unreachable server
+    except (httpx.HTTPError, OSError, ValueError, KeyError):  # publishing reports the cause
         return f"{ui_url}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"
     search_filter = quote(runs_filter(session.name, None))
     return f"{ui_url}/experiments/{experiment_id}/runs?{ONLY_TRAINING}&searchFilter={search_filter}"

@@ -31,7 +31,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from quorumlab.flows.environment import SETTINGS, api_url, is_in_flow
+from quorumlab.flows.environment import SETTINGS, api_url, expect_usable_by_prefect, is_in_flow
 from quorumlab.flows.services.prefect_database import (
     DATABASE_URL,
     DRIVER,
@@ -190,6 +190,7 @@ def begin_server(workspace: Path) -> None:
     """
     if _own and _own[0].is_open:
         return
+    expect_usable_by_prefect()
     use_services(workspace)
     database = None if os.environ.get("PREFECT_API_URL") else prepare_database(workspace)
     if _own and _own[0].database != database:  # it was built for settings that were not final
@@ -287,7 +288,7 @@ def _client_failure(url: str) -> str | None:
             get_client({"timeout": ANSWER_SECONDS}, sync_client=True) as client,
         ):
             error = client.api_healthcheck()
-    except (OSError, httpx.InvalidURL) as setup_error:  # such as a missing certificate file
+    except (OSError, ValueError, httpx.InvalidURL) as setup_error:  # certificates, or a proxy
         error = setup_error
     if isinstance(error, httpx.HTTPStatusError):
         return f"status {error.response.status_code}"

@@ -24,11 +24,11 @@ SHADES = (
 def at_a_glance(table: ReportTable, console: Console, n_lines: int) -> Group:
     """Render a table of means with its title, reduced to `n_lines` and the terminal's width."""
     part = table.thinned(n_lines - 2, MAX_COLUMNS)
-    while part.is_map and len(part.heads) > 3 and not _fits(_render(part), console):
+    while part.is_map and len(part.heads) > 3 and not _fits(_render(part, console), console):
         part = table.thinned(n_lines - 2, len(part.heads) - 2)
-    rendered = _render(part)
+    rendered = _render(part, console)
     if not part.is_map and not _fits(rendered, console):
-        rendered = _render(_drop_optional_columns(part, console))
+        rendered = _render(_drop_optional_columns(part, console), console)
     return Group(for_terminal(part.title, "italic"), rendered)
 
 
@@ -40,15 +40,15 @@ def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
     several tables.
     """
     if table.optional:
-        yield _render(_drop_optional_columns(table, console))
+        yield _render(_drop_optional_columns(table, console), console)
         return
-    if table.columns_are and _fits(transposed := _render(table.turned()), console):
+    if table.columns_are and _fits(transposed := _render(table.turned(), console), console):
         yield transposed
         return
     column_indices = list(range(len(table.heads) - 1))
     while column_indices:
         for n in range(len(column_indices), 0, -1):
-            part = _render(table.columns(column_indices[:n]))
+            part = _render(table.columns(column_indices[:n]), console)
             if _fits(part, console):
                 break
         yield part
@@ -57,7 +57,7 @@ def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
 
 def _drop_optional_columns(table: ReportTable, console: Console) -> ReportTable:
     for unwanted in table.optional:
-        if not _fits(_render(table), console):
+        if not _fits(_render(table, console), console):
             table = table.columns([k for k, head in enumerate(table.heads[1:]) if head != unwanted])
     return table
 
@@ -67,7 +67,7 @@ def _fits(table: Table, console: Console) -> bool:
     return console.measure(table, options=unbounded).maximum <= console.width
 
 
-def _render(table: ReportTable) -> Table:
+def _render(table: ReportTable, console: Console) -> Table:
     rendered = Table(box=None, pad_edge=False, padding=0 if table.is_map else (0, 1))
     rendered.add_column(for_terminal(table.heads[0]), overflow="fold", no_wrap=table.has_words)
     if table.is_map:
@@ -77,8 +77,9 @@ def _render(table: ReportTable) -> Table:
         rendered.add_column(
             for_terminal(head), justify="left" if is_text else "right", overflow="fold"
         )
+    block = "#" if console.options.ascii_only else "█"
     for row in table.rows:
-        *cells, last = map(for_terminal, [row.name, *row.cells])
+        *cells, last = (for_terminal(cell.replace("█", block)) for cell in (row.name, *row.cells))
         last.stylize(STYLES.get(row.css_class, ""))
         rendered.add_row(*cells, last)
     return rendered

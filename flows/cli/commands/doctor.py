@@ -21,6 +21,7 @@ from rich.markup import escape
 from rich.table import Table
 
 from quorumlab.flows.clean_up import MEGABYTE, unfinished_files
+from quorumlab.flows.environment import expect_usable_by_prefect
 from quorumlab.flows.services.prefect_database import provide_database
 from quorumlab.flows.services.prefect_server import TemporaryServer
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
@@ -29,6 +30,7 @@ from quorumlab.sim_core.errors import (
     ConfigurationError,
     QuorumlabError,
     ServiceUnavailable,
+    UserError,
     WorkspaceError,
 )
 from quorumlab.sim_core.ledger.engine import open_engine
@@ -129,7 +131,8 @@ def check_work() -> Iterator[CheckResult]:
         try:
             work()
         except Exception as error:  # noqa: BLE001 - an experiment would fail in the same way
-            reason = str(error.__cause__ or error) or type(error).__name__
+            cause = error if isinstance(error, UserError) else error.__cause__ or error
+            reason = str(cause) or type(error).__name__
             yield CheckResult(component, "problem", shortened(reason, 300), advice)
         else:
             yield CheckResult(component, "ok", "works")
@@ -137,6 +140,7 @@ def check_work() -> Iterator[CheckResult]:
 
 def ask_own_server() -> None:
     """Start a Prefect server on localhost, as `run` and `up` do, and send it a request."""
+    expect_usable_by_prefect()
     with TemporaryFolder() as folder, ExitStack() as stack:
         database = folder / "prefect.db"
         provide_database(database)

@@ -1,7 +1,7 @@
 """The host that this program runs on.
 
-What differs between Linux, macOS and Windows is here: `locks`, `processes`, `pipes`, `files`, `paths`
-and `shell`, with the calls in `windows_api`. `make check` keeps such code out of the other packages.
+What differs between Linux, macOS and Windows is here: `locks`, `processes`, `pipes`, `files`, `paths`,
+`proxies` and `shell`, with the calls in `windows_api`. `make check` keeps such code out of the other packages.
 A model's process cannot import quorumlab, so it has its own share in `model_process/system`.
 
 `operating_system` says how many processors and how much memory a process may use, also in a

@@ -23,10 +23,9 @@ FOLDER = "José's R&D #2 (neu), a=b"
 INHERITED = {
     "HTTP_PROXY": "http://127.0.0.1:9",
     "HTTPS_PROXY": "http://127.0.0.1:9",
-    "ALL_PROXY": "socks://127.0.0.1:9/",
+    "ALL_PROXY": "socks5://127.0.0.1:9",
     "no_proxy": "",
     "NO_PROXY": "",
-    "SSL_CERT_FILE": "/no/such/file.pem",
     "PYTHONIOENCODING": "ascii",
     "MPLBACKEND": "module://backend_of_a_notebook",
 }

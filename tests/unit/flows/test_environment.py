@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from urllib.request import getproxies, proxy_bypass
+from unittest.mock import patch
+from urllib.request import getproxies, getproxies_environment, proxy_bypass
 
-import httpx
 import pytest
+from requests.utils import get_environ_proxies
 
-from quorumlab.flows.environment import correct_inherited_settings
+from quorumlab.flows.environment import correct_inherited_settings, expect_usable_by_prefect
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.system.machine import proxies
 from tests.support.services.refusing_proxy import VARIABLES
 
 
@@ -41,20 +44,71 @@ def test_no_proxy_at_all_stays(monkeypatch: pytest.MonkeyPatch) -> None:
     assert os.environ["no_proxy"] == "*"
 
 
+@pytest.mark.parametrize("scheme", ["http", "socks5", "socks5h"])
+def test_proxy_stays_and_clients_start_with_it(monkeypatch, scheme):
+    monkeypatch.setenv("ALL_PROXY", f"{scheme}://127.0.0.1:9")
+    correct_inherited_settings()
+    expect_usable_by_prefect()
+    assert os.environ["ALL_PROXY"] == f"{scheme}://127.0.0.1:9"
+
+
 @pytest.mark.parametrize(
-    ("name", "value"),
+    ("name", "value", "message"),
     [
-        ("ALL_PROXY", "socks://127.0.0.1:9/"),
-        ("ALL_PROXY", "socks5h://127.0.0.1:9"),
-        ("SSL_CERT_FILE", "/no/such/file.pem"),
+        ("ALL_PROXY", "socks://me:secret@127.0.0.1:9/", "socks://.*ALL_PROXY.*socks5://HOST:PORT"),
+        ("HTTP_PROXY", "http://127.0.0.1:port", "port.*HTTP_PROXY"),
+        ("SSL_CERT_FILE", "/no/such/file.pem", "SSL_CERT_FILE=/no/such/file.pem cannot be read"),
     ],
 )
-def test_clients_start_with_settings_that_they_do_not_understand(
-    monkeypatch: pytest.MonkeyPatch, name: str, value: str
-) -> None:
+def test_setting_that_prefect_cannot_use_is_named(monkeypatch, name, value, message):
     monkeypatch.setenv(name, value)
     correct_inherited_settings()
-    httpx.Client().close()
+    with pytest.raises(UserError, match=message) as raised:
+        expect_usable_by_prefect()
+    assert "secret" not in str(raised.value)
+    assert os.environ[name] == value
+
+
+@pytest.fixture
+def system_proxies(monkeypatch):
+    """Return the system's settings. As on Windows and macOS, any variable makes Python ignore them."""
+    settings = {}
+    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setattr(proxies, "HAS_SETTINGS", True)
+    monkeypatch.setattr("urllib.request.getproxies", lambda: getproxies_environment() or settings)
+    monkeypatch.setattr(
+        proxies, "_exceptions", lambda: ["*.corp.example", " wiki", "<local>", "10.*"]
+    )
+    with patch.dict(os.environ):
+        yield settings
+
+
+def test_systems_proxy_stays_in_use_but_not_for_the_loopback(system_proxies):
+    system_proxies |= dict.fromkeys(("http", "https", "ftp"), "http://127.0.0.1:9")
+    for _ in range(2):
+        correct_inherited_settings()
+        assert get_environ_proxies("https://example.org")["https"] == "http://127.0.0.1:9"
+        for host in ("127.0.0.1:4200", "localhost", "mlflow.corp.example", "wiki"):
+            assert get_environ_proxies(f"http://{host}") == {}
+        expect_usable_by_prefect()
+
+
+def test_variable_overrides_the_systems_proxy(system_proxies):
+    system_proxies["https"] = "http://127.0.0.1:9"
+    os.environ["HTTP_PROXY"] = "http://127.0.0.1:19"
+    correct_inherited_settings()
+    assert getproxies_environment() == {
+        "http": "http://127.0.0.1:19",
+        "no": "127.0.0.1,localhost,::1",
+    }
+
+
+def test_socks_4_proxy_of_windows_stops_no_experiment(system_proxies):
+    system_proxies |= dict.fromkeys(("http", "https"), "socks4://127.0.0.1:9")
+    correct_inherited_settings()
+    expect_usable_by_prefect()
+    assert getproxies_environment() == {"no": "127.0.0.1,localhost,::1"}
 
 
 def test_settings_that_can_be_used_stay(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
