@@ -5,8 +5,7 @@ text. The *implementation* is a module in `commands/`, which the declaration imp
 command runs. `--help` and tab completion therefore do not wait for Prefect, MLflow or Ray to be
 imported.
 
-1. `main.py` installs the signal handlers, and translates arguments from the syntax of earlier
-   releases to the current syntax.
+1. `main.py` installs the signal handlers.
 2. Typer (`application.py`) calls a declaration in `experiments.py` (such as `run` and `status`),
    `results.py` (`compare`, `archive`, `replay`), `plot.py`, `project.py` (`init`), `speed.py`
    (`profile`, `benchmark`), `services.py` (`up`, `clean`, `doctor`), `data.py` or `job.py`.

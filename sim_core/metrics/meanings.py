@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cache, cached_property
@@ -232,11 +232,11 @@ class Meanings:
 
     def _reported(self, present: Mapping[str, None]) -> list[str]:
         """Return the model's metrics, each once, the declared ones first."""
-        own = (n for n in present if n not in RESOURCE_METRICS and not self._is_copy(n, present))
+        own = (n for n in present if n not in RESOURCE_METRICS and not self.is_copy(n, present))
         own = (name for name in own if name not in self.added)
         return sorted(own, key=lambda name: name not in self.declared)
 
-    def _is_copy(self, name: str, present: Mapping[str, None]) -> bool:
+    def is_copy(self, name: str, present: Container[str]) -> bool:
         """Return whether `metrics.NAME` only repeats NAME."""
         own = name.removeprefix(PREFIX)
         is_taken = own in RESOURCE_METRICS or (own == COST and self.has_cost)

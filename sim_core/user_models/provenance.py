@@ -65,6 +65,7 @@ class ExternalProvenance(Provenance):
         "classes",
         "guesses",
         "stamp",
+        "steps",
     )
 
     def code_versions(self, identity: Stored) -> dict[str, str]:

@@ -332,7 +332,9 @@ def _source_tags(experiment: Experiment, source: Source) -> dict[str, str]:
 
 def _metric_keys(results: ExperimentResults) -> dict[str, str]:
     """Return the MLflow key of each metric, with the main metrics first."""
-    return mlflow_keys([*results.main_metrics, *metric_names(results.records)], list(ENDINGS))
+    names = dict.fromkeys([*results.main_metrics, *metric_names(results.records)])
+    distinct = (name for name in names if not results.meanings.is_copy(name, names))
+    return mlflow_keys(distinct, list(ENDINGS))
 
 
 def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:

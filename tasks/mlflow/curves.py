@@ -57,6 +57,8 @@ def mean_curves(
 ) -> dict[int, Thinned]:
     """Return the mean and t interval of the main series for each group of runs, by group index.
 
+    Runs of one step get no curves, which would only repeat their results.
+
     Args:
         steps_of: Reads the steps of runs.
         groups: The runs to average, one sequence per group.
@@ -79,6 +81,7 @@ def mean_curves(
     return {
         index: _with_bounds({key: curves[name, index] for name, key in group_keys.items()})
         for index, group_keys in keys.items()
+        if any(len(curves[name, index].steps) > 1 for name in group_keys)
     }
 
 

@@ -53,7 +53,7 @@ files:
     'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
     'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
-    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', comparisons_of_expressions, correction,
+    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction,
     effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
     'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
     smallest_effect.relative, tradeoff, uncertainty, warnings]
@@ -132,7 +132,7 @@ files:
     'comparisons[].ci_low', 'comparisons[].difference', 'comparisons[].effect_size', 'comparisons[].mean', 'comparisons[].metric',
     'comparisons[].n', 'comparisons[].p', 'comparisons[].p_holm', 'comparisons[].point', 'comparisons[].replicates_needed',
     'comparisons[].sd', 'comparisons[].sd_chance', 'comparisons[].sd_inputs', 'comparisons[].sentence', 'comparisons[].smallest_effect',
-    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', comparisons_of_expressions, correction,
+    'comparisons[].test', 'comparisons[].variance_saved', 'comparisons[].verdict', correction,
     effects, 'effects[].between', 'effects[].caution', 'effects[].factors', 'effects[].metric', 'effects[].p', 'effects[].p_holm',
     'effects[].shape', 'effects[].share', experiments, family, means, outcomes, percentiles, power, rankings, smallest_effect,
     smallest_effect.relative, tradeoff, uncertainty, warnings]

@@ -28,7 +28,7 @@ mlflow:
       tags: *origin
       files: [comparison.json, report.html]
     - experiment: example
-      filter: tags.quorumlab.kind = 'point' AND params.`parameters.boats` = '30' AND metrics.stock >= 0
+      filter: tags.quorumlab.kind = 'point' AND params.`parameters.boats` = '30' AND metrics.`Outcome/landed` >= 0
       runs: [loose, strict]
     - experiment: example
       filter: tags.quorumlab.experiment = 'small' AND tags.quorumlab.kind = 'replicate'

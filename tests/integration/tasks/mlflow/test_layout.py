@@ -84,6 +84,19 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
     assert math.isnan(whole.data.metrics["Outcome/wait"])  # so no plot takes the parent for a point
 
 
+def test_metric_with_a_name_of_ours_is_logged_once(folder):
+    Path("firm.py").write_text("def firm(size=1): return {'cost': 7 * size, 'error': 11 * size}")
+    options = {"parameters": {"size": [1, 2]}, "workspace": folder, "replicates": 1}
+    quorumlab.run(*QUICK, model="firm.py:firm", **options)
+    (point,) = (run for run in runs_in(client_of(folder), "firm") if run.info.run_name == "size-2")
+    own = {key: value for key, value in point.data.metrics.items() if value in (14, 22)}
+    assert {k: v for k, v in own.items() if "_ci_" not in k} == {
+        "Outcome/cost": 14,
+        "Outcome/error": 22,
+    }
+    assert [key for key in point.data.params if key.endswith("steps")] == ["simulation.steps"]
+
+
 @pytest.mark.parametrize(
     ("words", "key"),
     [(["metrics.ill=lower"], "Outcome/ill.max"), (["outcomes.peak=max(ill)"], "Outcome/peak")],

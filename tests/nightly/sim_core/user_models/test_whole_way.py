@@ -27,7 +27,7 @@ def test_model_goes_the_whole_way_on_ray_and_through_prefect(program: Program) -
     assert found == {1, 2, 4}
     with closing(sqlite3.connect(program.workspace / "mlflow.db")) as tracking:
         keys = {key for (key,) in tracking.execute("SELECT DISTINCT key FROM latest_metrics")}
-    assert {"población", "_n", "metrics.state"} <= {key.removeprefix("Outcome/") for key in keys}
+    assert {"población", "_n", "state"} <= {key.removeprefix("Outcome/") for key in keys}
     wrong = "[{type: expect_column_mean_to_be_between, kwargs: {column: x, min_value: 0}}]"
     done = program.run(*command[:-1], f"validation.expectations={wrong}")
     assert "no column 'x'" in done.stderr
