@@ -24,11 +24,10 @@ def png_with_title(png: bytes, title: str) -> bytes:
 
 def pdf_with_title(pdf: bytes, title: str) -> bytes:
     """Return a PDF with a title."""
-    from pypdf import PdfReader, PdfWriter
+    from pypdf import PdfWriter
 
-    reader = PdfReader(BytesIO(pdf))
-    writer = PdfWriter(clone_from=reader)
-    writer.pdf_header = reader.pdf_header
+    # A clone would be twice as large. The appended update must begin on a line of its own.
+    writer = PdfWriter(BytesIO(pdf + b"\n"), incremental=True)
     writer.metadata = {"/Title": title.encode(errors="replace").decode(), "/Creator": "quorumlab"}
     with BytesIO() as file:
         writer.write(file)
