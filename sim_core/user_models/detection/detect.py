@@ -7,7 +7,7 @@
    that the user names wins, as in `shop.py:Shop.run`. Otherwise the class is stepped if it has its own
    `step()` and shows where a step's values are: it is a Mesa model, or has `metrics()` or a collector.
    If it does not, a method such as `run()` is called (`RUN_METHODS` in
-   `model_process/calling/facts.py`). A class that has no such method is stepped after all.
+   `model_process/calling/unstepped.py`). A class that has no such method is stepped after all.
    If the user asks a function for several steps, the model that it returns is stepped. Nothing else
    can decide that, because a function may just as well return a model that has finished its run.
 2. The parameters that take seeds (`seeds.py`).

@@ -33,6 +33,7 @@ from ..messages import Request
 from ..protocol import NOT_STEPPED, Unusable, Values
 from ..reading.attributes import optional
 from ..reading.mesa_names import private
+from ..reading.returned import NO_STEP
 from . import arguments
 from .agentpy_stepping import AgentPyStepper, reporters_of
 from .arguments import (
@@ -50,6 +51,7 @@ from .hydra_app import describe_app, overrides_of, run_app
 from .loading import find
 from .source import names_in, returned_names
 from .stepping import Stepper
+from .unstepped import unstepped_classes
 
 OBJECT_NAMES = ("self", "this")
 
@@ -110,8 +112,18 @@ class Function:
         return default
 
     def start(self, given: Values, request: Request) -> Stepper | Finished:
-        """Run the model, or return it ready for its first step."""
-        return Finished(self.make(given, request))
+        """Run the model, or return it ready for its first step.
+
+        Raises:
+            Unusable: the function has only built a model, and the user has named no results.
+        """
+        if any(map(request["collect"].get, ("attributes", "reporters", "file", "patterns"))):
+            return Finished(self.make(given, request))
+        with unstepped_classes(self.factory) as unstepped:
+            value = self.make(given, request)
+        if type(value) in unstepped:
+            raise Unusable(f"the {type(value).__name__} that the function returns {NO_STEP}")
+        return Finished(value)
 
 
 class Builder(Function):

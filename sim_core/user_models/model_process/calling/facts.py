@@ -12,8 +12,8 @@ from ..reading.report import listed
 from .adapters import AgentPy, Function, HydraApp, Method, Steps
 from .hydra_app import is_hydra_app
 from .source import names_in
+from .unstepped import RUN_METHODS
 
-RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
 SETUP_METHODS = ("setup", "initialize", "initialise")
 OF_UNKNOWN_CLASS: Description = {
     "named_method": "",

@@ -26,6 +26,11 @@ from .kept_tables import Table, keep, tables_in
 from .mesa_names import expect_records
 from .report import MAX_SERIES, Report, attribute_of, dimensions_of, is_plain_dict
 
+NO_STEP = (
+    "has taken no step. To have it stepped, set simulation.steps, or name its class in --model. "
+    "To read it as it is, name its results: collect.attributes=[NAME,...]"
+)
+
 
 def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
     """Return a tuple as a mapping, a generator as a list, and AgentPy's output as its results.
@@ -135,10 +140,7 @@ def _held_by(
     model: Any, parameters: Collection[str], report: Report, *, has_reporters: bool
 ) -> Any:
     if not has_reporters and _is_unstepped(model):
-        raise Unusable(
-            "the Mesa model has taken no step. To have it stepped, set simulation.steps, or name its "
-            "class in --model. To read it as it is, name its results: collect.attributes=[NAME,...]"
-        )
+        raise Unusable(f"the Mesa model {NO_STEP}")
     own = _metrics_method(model)
     if callable(own):
         return own()

@@ -18,6 +18,25 @@ def builds():
     model.size = 7
     return model
 
+class Shop:
+    def __init__(self):
+        self.sold = 0
+    def step(self):
+        self.sold += 2
+    def run(self):
+        self.sold = 50
+
+class Kiosk(Shop):
+    pass
+
+def opens(days=0, at_once=False):
+    shop = Kiosk()
+    for _ in range(days):
+        shop.step()
+    if at_once:
+        shop.run()
+    return shop
+
 class Late(mesa.Model):
     def __init__(self):
         super().__init__()
@@ -37,6 +56,7 @@ def project(tmp_path_factory):
     folder = tmp_path_factory.mktemp("project")
     reading = "import json\ndef simulate(): return json.load(open({!r}))"
     files = {"m.py": MODELS, "rates.json": '{"rate": 1}', "near.py": reading.format("rates.json")}
+    files["builder.py"] = "import m\ndef opens(): return m.Kiosk()"
     return Project(folder, files | {"far.py": reading.format(str(folder / "rates.json"))})
 
 
@@ -57,6 +77,19 @@ def test_mesa_model_that_nobody_steps_is_no_result(project):
     with pytest.raises(ModelFailed, match="has taken no step"):
         project.run("m.py:builds")
     assert project.run("m.py:builds", "collect.attributes=[size]").metrics == {"size": 7}
+
+
+def test_other_model_that_nobody_steps_is_no_result(project):
+    for function in ("m.py:opens", "builder.py:opens"):
+        with pytest.raises(ModelFailed, match="Kiosk that the function returns has taken no step"):
+            project.run(function)
+    for setting, sold in {
+        "simulation.steps=4": 8,
+        "collect.attributes=[sold]": 0,
+        "parameters.days=3": 6,
+        "parameters.at_once=true": 50,
+    }.items():
+        assert project.run("m.py:opens", setting).metrics == {"sold": sold}
 
 
 def test_user_says_which_values_count_if_the_order_of_collecting_changes(project):
