@@ -93,6 +93,7 @@ from quorumlab.sim_core.user_models.trials.intervention import (
 )
 from quorumlab.sim_core.user_models.trials.reporters import expect_working
 from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
+from quorumlab.sim_core.user_models.variables import expect_no_secret
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.loaded_model import LoadedModel
@@ -178,6 +179,7 @@ class External(
         values.pop(SECTION, None)
         values |= {SECTION: section} if section else {}
         given = _settings_in(values)
+        expect_no_secret(given.program, given.parameters, given.hydra.job)
         name = values.get("experiment", {}).get("name")
         is_for_workers = values.get("executor", {}).get("kind") in ("auto", "processes")
         version = todays_version(given, name, is_for_workers=is_for_workers)

@@ -16,6 +16,8 @@ from urllib.parse import quote, quote_plus
 
 MIN_SECRET = 6
 """Shorter values, such as `1` or `true`, occur in a text by chance."""
+LONG_KEY = 12
+"""A shorter secret, such as `postgres`, may stand in code or in a setting by chance."""
 SECRET = re.compile(
     r"pass(word|wd|phrase)|(secret|token|credential)s?(?![a-z])"
     r"|(api|access|private|secret|licen[cs]e|auth)_?key|(?<![a-z])(pwd|pass|auth(orization)?)$"

@@ -15,15 +15,16 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 from pydantic import AfterValidator, BeforeValidator, Field
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import Frozen, Texts
 from quorumlab.sim_core.text.messages import shown
-from quorumlab.sim_core.user_models.secret_values import Secrets
+from quorumlab.sim_core.user_models.secret_values import LONG_KEY, Secrets, is_secret_variable
 
 ENV_SET = "hydra.job.env_set"
 ENV_COPY = "hydra.job.env_copy"
@@ -111,6 +112,34 @@ class JobSection(Frozen):
             ConfigurationError: a variable of `env_copy` is not set.
         """
         return Secrets(os.environ, self.copied())
+
+
+def expect_no_secret(command: str, parameters: Mapping[str, Any], job: JobSection) -> None:
+    """Check that no shell has put a secret into the settings, as with `parameters.key=$API_KEY`.
+
+    Raises:
+        ConfigurationError: a setting has the value of such a variable.
+    """
+    for name, secret in os.environ.items():
+        if len(secret) < LONG_KEY or not (name in job.env_copy or is_secret_variable(name, secret)):
+            continue
+        text = (
+            f"it has the value of ${name}, which seems to be a secret, and settings are published"
+        )
+        if secret in command:
+            advice = f"Write ${name} in the command, and put the command in single quotes"
+            raise ConfigurationError(text, key="model", advice=advice)
+        for key, value in job.env_set.items():
+            if secret in value:
+                advice = f"Remove this setting, and set '{ENV_COPY}=[{name}]'"
+                raise ConfigurationError(text, key=f"{ENV_SET}.{key}", advice=advice)
+        for key, value in parameters.items():
+            if repr(secret)[1:-1] in repr(value):
+                advice = (
+                    f"Let the model read the variable. An argument of a Python model can get it with "
+                    f"classes.{key}=os:getenv parameters.{key}={name}. If it is no secret, unset it"
+                )
+                raise ConfigurationError(text, key=f"parameters.{key}", advice=advice)
 
 
 class HydraSection(Frozen):

@@ -61,14 +61,12 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.locks import lock, open_to_lock, unlock
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
-from quorumlab.sim_core.user_models.secret_values import Secrets
+from quorumlab.sim_core.user_models.secret_values import LONG_KEY, Secrets
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 from quorumlab.sim_core.versions.freeze import FROM_CELLS
 
 Choices = Mapping[str, Mapping[str, object]]
 """For each parameter, its values by their labels."""
-LONG_KEY = 12
-"""A shorter secret of the environment, such as `postgres`, may stand in code by chance."""
 POLICIES = "intervention.apply"
 """The key in `Choices` for the functions of an intervention. These functions are not found through
 a lookup function. Instead, each has a separate `FILE.py:NAME` entry in `ModelFile.lookups`."""

@@ -62,6 +62,29 @@ def test_copied_value_is_not_stored_with_errors_output_or_defaults():
     assert [file for file in files if COPIED.encode() in file.read_bytes()] == []
 
 
+def test_secret_in_a_setting_is_refused_and_the_advice_keeps_it_out():
+    model = (*ONCE, f"{RATE}=2")
+    write({"count.py": "import sys; print('letters:', len(sys.argv[1]))"})
+    command = "python count.py {} {{seed}}".format
+    for words, advice in {
+        (*model, f"parameters.token={COPIED}"): "classes.token=os:getenv parameters.token=TOKEN",
+        (*model, "-m", f"parameters.token=a,{COPIED}"): "parameters.token",
+        (*model, f"parameters.n={{a:[{COPIED}]}}"): "parameters.n",
+        (*model, f"hydra.job.env_set.TOKEN={COPIED}"): COPY,
+        ("--model", command(COPIED)): "Write $TOKEN in the command",
+    }.items():
+        done = attempt(*words)
+        assert (done.code, COPIED in done.out + done.err) == (2, False), words
+        assert advice in done.err
+    for words in (
+        (*model, "classes.token=os:getenv", "parameters.token=TOKEN"),
+        ("--model", command("$TOKEN"), "experiment.replicates=1"),
+    ):
+        assert ran(*words).values("letters") == [len(COPIED)]
+    files = filter(Path.is_file, Path().rglob("*"))
+    assert [file for file in files if COPIED.encode() in file.read_bytes()] == []
+
+
 def test_only_set_values_change_a_key():
     plain, *others = (
         first_run("echo y: {seed}", *more).run_key
