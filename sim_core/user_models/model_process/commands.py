@@ -7,7 +7,8 @@ A `Program` reads a request as a line of JSON, and prints lines of JSON with its
 checkpoints (`program_lines`). It may stay alive for the next run, which saves a slow start. The
 trial of the model tells the two apart: see `Program.answers`.
 
-Neither runs in a fork of the server, and both must seed their generators themselves.
+Neither runs in a fork of the server, and both must seed their generators themselves. In the Pythons
+of a command, fixed seeds are seen and varied (`command_seeds`).
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from .calling.arguments import EMPTY, converted
 from .calling.requirements import indirect_versions
 from .calling.seeds import with_seeds
 from .checkpoints.state_file import discard, handed_over
+from .command_seeds import received_notes
 from .gathering import gathered
 from .libraries import copy, library_versions
 from .messages import Description, Request, Response
@@ -36,6 +38,7 @@ from .program_lines import Line, read_line, request_line
 from .protocol import MAX_LINE_BYTES, MAX_TEXT_BYTES, Unusable, Values
 from .reading.report import OUTPUT_CUT, Report
 from .reading.text import ResultFile, parse_printed, program_text
+from .startup._quorumlab_files import SEEDS
 from .system.descriptors import filled_pipe, has_unread, is_readable, n_unread
 from .system.shell import as_argument, words_of
 
@@ -111,6 +114,8 @@ class Command:
         report = Report()
         patterns = request["collect"]["patterns"]
         command, variables = command_of(self.text, request)
+        seeds = request["seed"], request.get("handed_seeds", ()), request.get("kept_seeds")
+        variables[SEEDS] = json.dumps(seeds)
         files.forget()
         printed = _run(self.text, command, variables, report)
         for path in _only_appended_to(command):
@@ -123,7 +128,7 @@ class Command:
                 "as 'wait: 2.5', or name a CSV or JSON file that it writes: collect.file=results.csv. "
                 "To find a number in any other text, set \"collect.patterns.NAME='text before ([0-9.]+)'\""
             )
-        yield report.done(metrics)
+        yield {**report.done(metrics), "own_seeds": received_notes(files.sent_seeds())}
 
 
 def _only_appended_to(command: str) -> list[Path]:

@@ -22,7 +22,7 @@ from typing import Any
 
 from .libraries import copy
 from .protocol import PACKAGE_FOLDER
-from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
+from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, SEEDS, UPDATE, WRITE, Watch
 from .startup._quorumlab_links import stat
 from .startup._quorumlab_use import USES, VARIABLE, SearchWatch
 
@@ -32,6 +32,7 @@ _extended: dict[str, list[int]] = {}
 _searched: dict[str, set[str]] = {MISS: set(), LIST: set()}
 _used: dict[str, None] = {}
 """The uses in their order, each as its kind, a colon and a name."""
+_seeds: set[str] = set()
 written: dict[str, str] = {}
 """The mode of each written file: `a` or `w`."""
 
@@ -124,6 +125,7 @@ def forget() -> None:
     _read.clear()
     _extended.clear()
     _used.clear()
+    _seeds.clear()
     written.clear()
     for files in _searched.values():
         files.clear()
@@ -159,6 +161,12 @@ def own_variables() -> dict[str, str]:
     }
 
 
+def sent_seeds() -> set[str]:
+    """Return the notes on seeds that the Pythons of a command have sent."""
+    _watch.catch_up()
+    return _seeds
+
+
 def report() -> dict[str, Any]:
     """Return the files that were read before they were written, written, and searched for."""
     _watch.catch_up()
@@ -190,6 +198,8 @@ def unnoticed() -> Iterator[None]:
 def _keep(kind: str, path: str, stamp: list[int] | None) -> None:
     if kind in USES:
         _used[f"{kind}:{path}"] = None
+    elif kind == SEEDS:
+        _seeds.add(path)
     elif kind in _searched:
         _searched[kind].add(path)
     elif kind == READ:

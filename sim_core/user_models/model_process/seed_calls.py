@@ -14,7 +14,8 @@ quorumlab compares these notes between replicates (`user_models/shared_seeds.py`
 
 A call counts if the model's own code makes it. A library's call counts if it seeds a global generator, or
 if the library has got that seed from the model's line, as in `nx.gnp_random_graph(9, 0.5, seed=42)`. What a
-library does while it is imported never counts. Compiled code and other processes are not seen.
+library does while it is imported never counts. Compiled code is not seen, and of other
+processes only forks and the Pythons of a command (`command_seeds.py`).
 
 The plain script of a run gets a copy of this code (`user_models/script`), so it imports nothing of its package.
 """
@@ -99,19 +100,27 @@ class SeedCalls:
         self._kept: Collection[str] | None = None
         self._thread = (0, 0)
 
-    def start(self, seed: int, handed: Collection[int], kept: Collection[str] | None) -> None:
+    def start(
+        self,
+        seed: int,
+        handed: Collection[int],
+        kept: Collection[str] | None,
+        *,
+        is_alone: bool = True,
+    ) -> None:
         """Begin a run.
 
         Args:
             seed: The run's seed.
             handed: The seeds that quorumlab gives to the model, or that stay as they are for another reason.
             kept: The lines, such as `land.py:7`, whose seeds are not varied. With None, no seed is.
+            is_alone: Whether no other process of the run would give the same seeds to new generators.
         """
         self.n_unseeded = {}
         self._seed = seed
         self._handed = handed
         self._kept = kept
-        self._thread = (os.getpid(), get_ident())
+        self._thread = (os.getpid(), get_ident()) if is_alone else (0, 0)
 
     def watch(self, module: Any) -> None:
         """Replace the functions and classes of a module of `WATCHED`."""

@@ -19,7 +19,7 @@ import json
 import os
 import sys
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
@@ -64,13 +64,17 @@ class SeedNotes:
             self._pipe = pipe_for_forks()
 
     def add_those_of_forks(self) -> None:
-        """Add what the run's forks have noted, in an order that does not depend on their speed."""
+        """Add what the run's forks have noted."""
         if self._pipe is None or os.getpid() != self._process:
             return
         try:
             lines = os.read(self._pipe[0], PIPE_BYTES).splitlines()
         except BlockingIOError:  # they have noted nothing
             return
+        self.add_sent(map(bytes.decode, lines))
+
+    def add_sent(self, lines: Iterable[str]) -> None:
+        """Add the notes of other processes, in an order that does not depend on their speed."""
         for line in sorted(lines):
             self._add(*json.loads(line))
 
@@ -126,9 +130,12 @@ class SeedNotes:
             seed = text if len(text) <= MAX_SHOWN else f"{hashed(text):x}"
         if seed not in seeds:
             seeds.append(seed)
-            if self._pipe is not None and os.getpid() != self._process:
-                with suppress(BlockingIOError):  # the pipe is full, so there are enough notes
-                    os.write(self._pipe[1], json.dumps([lines, seed]).encode() + b"\n")
+            self._pass_on(lines, seed)
+
+    def _pass_on(self, lines: list[str], seed: Any) -> None:
+        if self._pipe is not None and os.getpid() != self._process:
+            with suppress(BlockingIOError):  # the pipe is full, so there are enough notes
+                os.write(self._pipe[1], json.dumps([lines, seed]).encode() + b"\n")
 
 
 NOTES = SeedNotes()

@@ -27,7 +27,7 @@ from textwrap import indent
 from types import ModuleType
 from typing import NamedTuple
 
-from quorumlab.sim_core.user_models.model_process import protocol, seed_calls
+from quorumlab.sim_core.user_models.model_process import command_seeds, hooks, protocol, seed_calls
 from quorumlab.sim_core.user_models.model_process.calling import (
     intervention,
     named_modules,
@@ -57,6 +57,7 @@ MODULES = (
     starting,
     seeding,
     seed_calls,
+    command_seeds,
     editing,
     agents,
     reading,
@@ -70,8 +71,9 @@ MODULES = (
     intervention,
     named_modules,
     reporters,
+    hooks,
 )
-"""The last five lend only a few names. No name is defined in two of the others."""
+"""The last six lend only a few names. No name is defined in two of the others."""
 
 
 class Definition(NamedTuple):

@@ -199,6 +199,9 @@ class MainFunction:
     def _command(self) -> Lines:
         command, variables = command_of(self.settings.program, self.request)
         keywords = [f"{name}={value!r}" for name, value in variables.items()]
+        if self.request["kept_seeds"] is not None:
+            values = self.request["seed"], self.request["handed_seeds"], self.request["kept_seeds"]
+            yield call_text("call_in_each_python", "watch_started_python", *map(repr, values))
         yield "printed = " + call_text("shell", repr(command), *keywords)
         places = [] if self.settings.collect.file else [self._in_text("printed")]
         yield from self._report(places)

@@ -61,6 +61,8 @@ UPDATE = "+"
 APPEND = "a"
 MISS = "m"
 LIST = "l"
+SEEDS = "QUORUMLAB_SEEDS"
+"""The variable with the seeds of a command's run, and the kind of a note on a seed (`../command_seeds.py`)."""
 
 _PREFIX = os.path.dirname(os.path.dirname(os.__file__))
 FOREIGN = (

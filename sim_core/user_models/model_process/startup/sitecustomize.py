@@ -15,12 +15,28 @@ def _show_position(stack):  # type: ignore[no-untyped-def]
         sys.stdout.reconfigure(line_buffering=True)  # type: ignore[union-attr]
 
 
+def _watch_seeds(seeds, send):  # type: ignore[no-untyped-def]
+    """Load the package as `__main__.py` does, and leave no module in the way of one of the script's."""
+    earlier = set(sys.modules)
+    package = sys.modules["quorumlab_worker"] = type(sys)("quorumlab_worker")
+    package.__path__ = [os.path.dirname(os.path.dirname(__file__))]
+    __import__("quorumlab_worker.command_seeds").command_seeds.watch_from_startup(seeds, send)
+    home = os.path.dirname(os.path.realpath(sys.argv[0]))
+    for name in set(sys.modules) - earlier:
+        path = os.path.join(home, name.partition(".")[0])  # noqa: PTH118
+        if any(os.access(path + end, os.F_OK) for end in (".py", "/__init__.py")):
+            del sys.modules[name]
+
+
 if __name__ == "sitecustomize":
     folder = os.path.dirname(__file__)
     # A script in `model_process` is quorumlab's own, and decides itself whether to watch.
     if hasattr(sys, "addaudithook") and not sys.argv[0].startswith(os.path.dirname(folder)):
         _show_position(os.environ.get("QUORUMLAB_POSITION", "") + "/stack")  # type: ignore[no-untyped-call]
-        watch = __import__("_quorumlab_files").Watch()
+        files = __import__("_quorumlab_files")
+        watch = files.Watch()
+        if files.SEEDS in os.environ and sys.version_info >= (3, 9):
+            _watch_seeds(os.environ[files.SEEDS], lambda text: watch.note(files.SEEDS, text))  # type: ignore[no-untyped-call]
         use = __import__("_quorumlab_use")
         watch.install()
         use.SearchWatch(watch.note, watch.may_be_of_project).install()

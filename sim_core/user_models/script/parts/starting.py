@@ -125,6 +125,16 @@ def use_this_python() -> None:
     )
 
 
+def call_in_each_python(function: Any, *arguments: Any) -> None:
+    """Let each Python that a command starts call a function of this script first."""
+    folder = tempfile.mkdtemp()
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    with open(os.path.join(folder, "sitecustomize.py"), "w", encoding="utf-8") as file:
+        file.write(inspect.getsource(sys.modules[__name__]))
+        file.write(f"import importlib.util\n{function.__name__}(*{arguments!r})\n")
+    os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [folder, os.environ.get("PYTHONPATH")]))
+
+
 def shell(command: str, **variables: str) -> str:
     """Run a command, and return what it prints."""
     done = subprocess.run(

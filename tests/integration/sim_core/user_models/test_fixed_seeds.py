@@ -102,6 +102,45 @@ def test_seed_in_a_pool_of_the_model_is_refused_and_varied():
     assert ran(*MODEL, "fixed_seeds=vary").values("x") == expected
 
 
+def test_seed_in_the_python_of_a_command_is_refused_and_both_ways_on_are_right():
+    source = """\
+        import json, random, sys
+        import numpy as np
+        x = random.Random(42).random()
+        y = np.random.default_rng(7).random()
+        z = random.Random(int(sys.argv[1])).random()
+        print(json.dumps({"x": x, "y": y, "z": z}))
+    """
+    write({"m.py": source})
+    command = ("--model", "python m.py {seed}")
+    assert f"{REFUSAL} m.py:3, m.py:4," in attempt(*command).err
+    assert ran(*command, "fixed_seeds=keep").values("x") == [random.Random(42).random()] * len(
+        SEEDS
+    )
+    done = ran(*command, "fixed_seeds=[m.py:3]")
+    assert done.warnings == []
+    assert done.values("x") == [random.Random(42).random()] * len(SEEDS)
+    assert done.values("y") == [np.random.default_rng(varied(7, seed)).random() for seed in SEEDS]
+    assert done.values("z") == [random.Random(seed).random() for seed in SEEDS]
+    run = done.runs[0]
+    assert by_script(run) == {name: done.values(name)[0] for name in "xyz"}
+
+
+def test_pythons_of_a_command_keep_their_own_modules_and_unseeded_generators():
+    source = """\
+        import ast, random
+        print("size:", ast.SIZE)
+        print("x:", random.Random().random())
+    """
+    write({"code/m.py": source, "code/ast.py": "SIZE = 3"})
+    line = "python code/m.py {seed} > a.txt && python code/m.py > b.txt && python same.py"
+    write(
+        {"same.py": "a = open('a.txt').read(); print(a, 'same:', int(a == open('b.txt').read()))"}
+    )
+    done = ran("--model", line, "check_seed=false")
+    assert (set(done.values("size")), set(done.values("same"))) == ({3}, {0})
+
+
 def test_late_seed_stops_the_runs_and_is_never_reported():
     write({"m.py": LATE})
     words = (*MODEL, "experiment.replicates=200")
