@@ -32,7 +32,7 @@ def unstepped_classes(function: Any) -> Iterator[set[type]]:
         for name in ("step", *RUN_METHODS)
         if _is_own_function(vars(base).get(name))
     }
-    stand_ins = {}
+    stand_ins: dict[tuple[type, str], Any] = {}
 
     def restore() -> None:
         for (base, name), stand_in in stand_ins.items():
