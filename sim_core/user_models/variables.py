@@ -28,6 +28,8 @@ from quorumlab.sim_core.user_models.secret_values import LONG_KEY, Secrets, is_s
 
 ENV_SET = "hydra.job.env_set"
 ENV_COPY = "hydra.job.env_copy"
+LOGIN = re.compile(r"://[^/\s:@]*:[^/\s@{$%][^/\s@]*@")
+"""A password in an address, unless a variable or a placeholder stands for it."""
 THREAD_COUNTS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS")
 """Unless they are set, the second and third take the value of the first, as they do by hand."""
 THREADS_ON_MACOS = "VECLIB_MAXIMUM_THREADS"
@@ -115,10 +117,10 @@ class JobSection(Frozen):
 
 
 def expect_no_secret(command: str, parameters: Mapping[str, Any], job: JobSection) -> None:
-    """Check that no shell has put a secret into the settings, as with `parameters.key=$API_KEY`.
+    """Check that the settings have no secret, as after `parameters.key=$API_KEY`.
 
     Raises:
-        ConfigurationError: a setting has the value of such a variable.
+        ConfigurationError: a setting has the value of such a variable, or an address with a password.
     """
     for name, secret in os.environ.items():
         if len(secret) < LONG_KEY or not (name in job.env_copy or is_secret_variable(name, secret)):
@@ -140,6 +142,16 @@ def expect_no_secret(command: str, parameters: Mapping[str, Any], job: JobSectio
                     f"classes.{key}=os:getenv parameters.{key}={name}. If it is no secret, unset it"
                 )
                 raise ConfigurationError(text, key=f"parameters.{key}", advice=advice)
+    settings = {"model": command}
+    settings |= {f"{ENV_SET}.{key}": value for key, value in job.env_set.items()}
+    settings |= {f"parameters.{key}": repr(value) for key, value in parameters.items()}
+    for key, value in settings.items():
+        if LOGIN.search(value):
+            raise ConfigurationError(
+                "it has an address with a password, and settings are published",
+                key=key,
+                advice="Put the address into an environment variable, and let the model read that",
+            )
 
 
 class HydraSection(Frozen):

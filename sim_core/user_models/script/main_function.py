@@ -485,7 +485,7 @@ def _by_stop_when(stop_when: str | None) -> str:
         return " and getattr(model, 'running', True)"
     negation, _, name = stop_when.rpartition(" ")
     if name == RETURNED:
-        return f" and str(returned) != '{not negation}'"
+        return f" and str(flag_in(returned, {END_FLAGS!r})) != '{not negation}'"
     value = f"attributes(model, [{name!r}])[{name!r}]"
     if negation:
         return f" and {value}"

@@ -61,9 +61,9 @@ from .stopping import (
     flags_of,
     going_flags,
     has_run_out,
-    is_boolean,
     question_about_end,
     raised_flag,
+    signal_in,
     wants_to_go_on,
 )
 
@@ -212,8 +212,9 @@ class Stepper:
             self.returned = (
                 returned if returned is not None and isinstance(returned, Mapping) else {}
             )
-            if returned is not None and is_boolean(returned) and returned not in self.signals:
-                self.signals.append(bool(returned))
+            signal = None if returned is None else signal_in(returned)
+            if signal is not None and signal not in self.signals:
+                self.signals.append(signal)
         self.length += 1
         self.report.begin_step()
         self.reported = self._reported()

@@ -12,7 +12,7 @@ follows the `stop_when` that the user has set. Without that setting:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from numbers import Real
 from typing import Any
 
@@ -37,6 +37,17 @@ def wants_to_go_on(model: Any, stop_when: str | None, signals: Sequence[bool]) -
         return (not negation) not in signals
     is_set = bool(named_attributes(model, [name], "stop_when")[name])
     return is_set if negation else not is_set
+
+
+def signal_in(returned: Any) -> bool | None:
+    """Return the truth value that `step()` has returned, alone or under a name of `END_FLAGS`.
+
+    >>> signal_in(False), signal_in({"stock": 3, "done": True}), signal_in({"done": 3})
+    (False, True, None)
+    """
+    if isinstance(returned, Mapping):
+        returned = next((returned[name] for name in END_FLAGS if name in returned), None)
+    return bool(returned) if is_boolean(returned) else None
 
 
 def flags_of(model: Any, names: Sequence[str] = END_FLAGS) -> dict[str, bool]:
@@ -87,7 +98,7 @@ def question_about_end(
             return ask(f"`{name}` has become false", f"not {name}", has_steps=has_steps)
     if len(signals) > 1:
         setting = RETURNED if signals[1] else f"not {RETURNED}"
-        return ask(f"step() has returned {signals[1]}", setting, has_steps=has_steps)
+        return ask(f"step() has returned a flag that is {signals[1]}", setting, has_steps=has_steps)
     return None
 
 

@@ -131,6 +131,13 @@ def named_parts(result: Any, names: list[str]) -> dict[str, Any]:
     return dict(zip(names, result if has_parts else [result]))
 
 
+def flag_in(returned: Any, names: tuple[str, ...]) -> Any:
+    """Return what `step()` has returned, or the flag in it if that is a dictionary."""
+    if not hasattr(returned, "keys"):
+        return returned
+    return next((returned[name] for name in names if name in returned), None)
+
+
 def has_flag(model: Any, names: Any) -> bool:
     """Return whether one of these attributes is the boolean True."""
     for name in names:

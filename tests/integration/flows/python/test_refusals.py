@@ -223,8 +223,8 @@ def test_series_of_one_step_has_no_bands():
 
 
 def test_password_in_a_setting_is_not_archived():
-    write({"login.py": "def simulate(url='', seed=0):\n    return seed % 7"})
-    run("login", model="login.py:simulate", parameters={"url": "postgresql://me:hunter2x@db/a"})
+    write({"login.py": "def simulate(login='', seed=0):\n    return seed % 7"})
+    run("login", model="login.py:simulate", parameters={"login": "password=hunter2hunter2"})
     done = call("archive", "login", "login.zip", columns=2000)
     assert "seems to hold a password" in done.err
     assert not Path("login.zip").exists()

@@ -88,6 +88,10 @@ class Returning(Clock):
     def look(self):
         return self.t < self.end
 
+class Answering(Clock):
+    def look(self):
+        return {"done": self.t >= self.end}
+
 class Number(Clock):
     def look(self):
         self.running = int(self.t < self.end)
@@ -214,6 +218,7 @@ def test_other_commands_ask_for_the_steps_too(command):
         ("Method", "is_done"),
         ("Number", "not running"),
         ("Returning", "not step"),
+        ("Answering", "step"),
         ("Going", "not is_running"),
         ("Living", "not alive"),
     ],

@@ -72,6 +72,8 @@ def test_secret_in_a_setting_is_refused_and_the_advice_keeps_it_out():
         (*model, f"parameters.n={{a:[{COPIED}]}}"): "parameters.n",
         (*model, f"hydra.job.env_set.TOKEN={COPIED}"): COPY,
         ("--model", command(COPIED)): "Write $TOKEN in the command",
+        (*model, "parameters.token='sql://ann:typed@db/a'"): "an address with a password",
+        ("--model", command("sql://ann:typed@db/a")): "an address with a password",
     }.items():
         done = attempt(*words)
         assert (done.code, COPIED in done.out + done.err) == (2, False), words
