@@ -26,7 +26,7 @@ from quorumlab.flows.config.overrides import override_value
 from quorumlab.flows.environment import Output
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.python.batch_results import BatchResults
-from quorumlab.flows.python.load_results import experiments, load
+from quorumlab.flows.python.load_results import load
 from quorumlab.flows.python.notebook.kernel import brief_errors, is_in_kernel
 from quorumlab.flows.python.notebook.progress import NotebookProgress
 from quorumlab.flows.python.plain_arguments import Arguments, outcome_overrides
@@ -43,8 +43,6 @@ from quorumlab.sim_core.text.messages import shortened
 if TYPE_CHECKING:
     import pandas as pd
 
-
-__all__ = ["Results", "calibrate", "experiments", "load", "optimise", "run"]
 
 ModelArgument = str | Path | Callable[..., Any] | None
 P = ParamSpec("P")
