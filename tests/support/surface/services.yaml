@@ -61,7 +61,7 @@ mlflow:
       filter: tags.quorumlab.experiment = 'shop' AND run_name = 'days-7'
       runs: [days-7]
       tags: [quorumlab.code]
-      metrics: [Outcome/rate, Outcome/rate_ci_low, Outcome/rate_ci_high]
+      metrics: [Outcome/rate]
 
   built-in model: # guides/mlflow.md
     - experiment: experiment

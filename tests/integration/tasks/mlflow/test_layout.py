@@ -79,6 +79,10 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
     }
     assert differing == {"parameters.limit", "parameters.speed"}
     assert {point.data.metrics["Outcome/wait"] for point in points} == {10.5, 5.5}
+    half_width = 12.706 * 0.5  # Student's t for two values that differ by 1
+    for each in (point.data.metrics for point in points):
+        bounds = [each[f"Outcome/wait_ci_{end}"] - each["Outcome/wait"] for end in ("low", "high")]
+        assert bounds == pytest.approx([-half_width, half_width], abs=1e-3)
     # The scatter plot takes the first parameter in the alphabet.
     assert {min(point.data.params) for point in points} == {"parameters.limit"}
     assert math.isnan(whole.data.metrics["Outcome/wait"])  # so no plot takes the parent for a point
