@@ -424,7 +424,7 @@ overrides:
   validation=warn: [validation.mode="warn", 'validation.expectations=[]']
 strings:
   metrics: [quorumlab_resource, quorumlab_runs, quorumlab_worker]
-  pages: [advice, benchmarks, compare, ledger, live, network, start]
+  pages: [advice, benchmarks, compare, ledger, live, network]
   routes: [/health, /metrics, /ready]
   variables: [QUORUMLAB_ALERT_URLS, QUORUMLAB_CHECKPOINT_KEY_FILE, QUORUMLAB_DATA, QUORUMLAB_LEDGER_URL, QUORUMLAB_MAX_RESTARTS,
     QUORUMLAB_OVERRIDES, QUORUMLAB_PUSH_GATEWAY, QUORUMLAB_RESERVE_MB, QUORUMLAB_WORKSPACE]
