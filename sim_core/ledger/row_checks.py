@@ -101,10 +101,10 @@ def checked_experiment(row: Mapping[str, Any]) -> Experiment:
     points = [
         point | {"settings": upgrade_settings(point["settings"], model)} for point in row["points"]
     ]
-    match config.get("comparison"):
-        case {"baseline": str(baseline)} as comparison:
-            label = todays_label(baseline, [point["label"] for point in points])
-            config["comparison"] = {**comparison, "baseline": label}
+    comparison = config.get("comparison")
+    if isinstance(comparison, dict) and isinstance(baseline := comparison.get("baseline"), str):
+        label = todays_label(baseline, [point["label"] for point in points])
+        config["comparison"] = comparison | {"baseline": label}
     return Experiment(**{**row, "config": config, "points": points})
 
 

@@ -64,7 +64,7 @@ def upgrade_settings(stored: Mapping[str, Any], model: str = FIRST_MODEL) -> Val
     """
     # The settings of a point do not name their model.
     is_network = "experiment" in stored and stored.get("model", FIRST_MODEL) == FIRST_MODEL
-    values = copied(dict(stored))
+    values: Values = copied(dict(stored))
     own = {} if is_network else {n: values.pop(n) for n in REMOVED_SECTIONS if n in values}
     traffic = _section(values, "traffic")
     if traffic.get("kind") == "table" and traffic.get("columns", {}) is None:
