@@ -202,7 +202,8 @@ def test_compare_reads_the_points_of_several_sweeps_as_runs(folder, store):
     ):
         params = {k: v for k, v in run.data.params.items() if k != "started"}
         params |= {
-            k: run.data.tags[f"quorumlab.{k}"] for k in ("code", "model", "stamp", "seeding")
+            k: run.data.tags[f"quorumlab.{k}"]
+            for k in ("code", "model", "stamp", "seeding", "steps")
         }
         old = store.create_run(
             run.info.experiment_id, tags={"quorumlab.kind": run.data.tags["quorumlab.kind"]}
