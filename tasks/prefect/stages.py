@@ -110,7 +110,7 @@ class BothLogs(logging.LoggerAdapter[logging.Logger]):
 
     def __init__(self, of_run: Log) -> None:
         """Wrap `of_run`, the logger of a Prefect flow run or task run."""
-        super().__init__(LOG, {})
+        super().__init__(LOG.logger, {})
         self._run_logger = of_run
 
     def log(self, level: int, msg: object, *args: object, **kwargs: Any) -> None:

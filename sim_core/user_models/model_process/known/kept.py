@@ -22,6 +22,8 @@ from .namespaces import Namespaces
 from .settings import Settings
 
 ALWAYS_WATCHED = ("builtins", "mesa")
+OBSERVER = __name__.partition(".")[0]
+"""This package. Restoring its tables would erase what it has noted about a run, such as fixed seeds."""
 
 
 class KeptLibraries:
@@ -99,7 +101,7 @@ class KeptLibraries:
     def _record(self, names: set[str]) -> None:
         watched = self._watched
         if self._watches_all:
-            packages = {name.partition(".")[0] for name in names} - DEPENDENCIES
+            packages = {name.partition(".")[0] for name in names} - {*DEPENDENCIES, OBSERVER}
             watched = watched.union(filter(is_known, packages))
         for name in sorted(names):
             if name.partition(".")[0] in watched:

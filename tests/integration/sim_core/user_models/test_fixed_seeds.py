@@ -329,3 +329,15 @@ def test_watched_classes_behave_as_usual():
 def test_wrong_setting_is_explained():
     write({"m.py": LATE})
     assert "expected vary, keep, or a list" in attempt(*MODEL, "fixed_seeds=true").err
+
+
+def test_seed_is_seen_in_the_run_that_first_imports_an_unknown_library():
+    write(
+        {
+            "../site-packages/rare.py": "",
+            "m.py": LATE.replace("return", "import rare\n        return"),
+        }
+    )
+    path = f"hydra.job.env_set.PYTHONPATH={Path('../site-packages').resolve()}"
+    done = attempt(*MODEL, path, "isolation=reimport", "experiment.replicates=2")
+    assert f"{REFUSAL} m.py:5" in done.err
