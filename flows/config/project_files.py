@@ -44,11 +44,11 @@ from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 BASE = "quorumlab"
+"""An alias of the package's `config.yaml`, so that a user's `config.yaml` can extend it."""
 YAML_RULES = (
     "In YAML, indent with plain spaces, and put one after each colon. "
     'Inside {...} or [...], a `${...}` needs quotes, as in {back: "${parameters.out}"}'
 )
-"""An alias of the package's `config.yaml`, so that a user's `config.yaml` can extend it."""
 IS_OURS = re.compile(rf"(?m)^(defaults:.*\b|\s*-\s*['\"]?/?){BASE}\b")
 HEADER = re.compile(r"(?m)^# *@package +(\S+)")
 """The `@package` header. Hydra misses it after a byte order mark, `---` or long comments."""
