@@ -26,6 +26,7 @@ from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.ledger.earlier.encodings import stored_encoding
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.nested import with_values
@@ -39,6 +40,11 @@ from quorumlab.sim_core.versions.version import Version
 if TYPE_CHECKING:
     from quorumlab.sim_core.user_models.edits.document import Document
     from quorumlab.sim_core.user_models.edits.templates import Template
+
+
+def is_from_before_stamps(settings: ExternalSettings) -> bool:
+    """Return whether a release up to 0.8.0 has stored settings. New ones get a stamp with their binding."""
+    return settings.binding is not None and not settings.stamp
 
 
 class EditedFiles:
@@ -59,6 +65,9 @@ class EditedFiles:
         self._version = version
         self._store = store
         self.originals: dict[str, bytes] = {}
+        self._is_earlier = is_from_before_stamps(settings)
+        self._encodings: dict[str, str] = {}
+        """The files of an earlier release's experiment that are edited as UTF-8, and converted back."""
         self.editables: dict[str, Document] = {}
         self.notebook: str | None = None
         """The name of the model, if it is a notebook. `originals` has its source, not its JSON."""
@@ -68,9 +77,10 @@ class EditedFiles:
             name = self._read(settings.parameter_file, "parameter_file")
             from quorumlab.sim_core.user_models.edits.formats import parameter_file
 
-            self.editables.setdefault(name, parameter_file(name, self.originals[name]))
+            content = self.originals[name] if name.endswith(".py") else self._for_editing(name)
+            self.editables.setdefault(name, parameter_file(name, content))
         names = [self._read(path, "templates") for path in settings.templates]
-        self.templates = {name: _template(name, self.originals[name]) for name in names}
+        self.templates = {name: _template(name, self._for_editing(name)) for name in names}
         self.takes: dict[str, set[str]] = {}
         """The top-level parameters of each editable file."""
         # The parameter file comes first, so that a script does not claim the names that it computes
@@ -108,6 +118,8 @@ class EditedFiles:
         """
         contents = dict(self.originals)
         taken = set(taken)
+        for name, encoding in self._encodings.items():
+            contents[name] = contents[name].decode(encoding).encode()
         for name, file in self.editables.items():
             own_seeds = {
                 path: derived_seed(seed, name) if path in taken else seed
@@ -122,6 +134,14 @@ class EditedFiles:
         for name, template in self.templates.items():
             filling = _template(name, contents[name]) if name in self.editables else template
             contents[name] = filling.filled(with_values(parameters, {**seeds}))
+        for name, encoding in self._encodings.items():
+            try:
+                contents[name] = contents[name].decode().encode(encoding)
+            except UnicodeEncodeError as error:
+                raise ConfigurationError(
+                    f"{name}: its encoding, {encoding}, cannot represent "
+                    f"{error.object[error.start]!a}. Save it as UTF-8, and start a new experiment"
+                ) from None
         return contents
 
     def for_import(self, parameters: Values) -> dict[str, bytes]:
@@ -140,6 +160,14 @@ class EditedFiles:
         from quorumlab.sim_core.user_models.edits.python_source import PythonSource
 
         self.editables[name] = PythonSource(name, script["source"], script["constants"], encoding)
+
+    def _for_editing(self, name: str) -> bytes:
+        content = self.originals[name]
+        is_python = name in self.editables and name not in self._encodings
+        if not self._is_earlier or is_python:  # Python source declares its encoding
+            return content
+        self._encodings[name] = stored_encoding(content)
+        return content.decode(self._encodings[name]).encode()
 
     def _name_of(self, path: str) -> str:
         return relative_name(absolute(path, self._version.start), self._version.root)

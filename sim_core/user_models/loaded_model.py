@@ -36,7 +36,7 @@ from quorumlab.sim_core.system.machine.paths import as_local, is_path, relative_
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed, without_logins
-from quorumlab.sim_core.user_models.editing import EditedFiles
+from quorumlab.sim_core.user_models.editing import EditedFiles, is_from_before_stamps
 from quorumlab.sim_core.user_models.isolation import Isolation
 from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
@@ -269,7 +269,8 @@ class LoadedModel:
         Raises:
             ConfigurationError: one cannot be edited.
         """
-        key = kind == "script", settings.parameter_file, settings.templates
+        is_earlier = is_from_before_stamps(settings)
+        key = kind == "script", settings.parameter_file, settings.templates, is_earlier
         if key not in self._edited:
             script = self.description["known"] if kind == "script" else None
             self._edited[key] = EditedFiles(settings, self.checkout.version, self.store, script)

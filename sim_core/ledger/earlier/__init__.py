@@ -9,13 +9,13 @@ studies and scripts must use today's names. Changes of the tables are in `../mig
 | `settings` | settings without a model, and keys that were renamed or removed | 0.1.0 |
 | | `isolation=shared` | 0.8.0 |
 | `labels` | a baseline that names its point without a minus sign | up to 0.8.0 |
+| `encodings` | parameter files and templates that are not UTF-8 | up to 0.8.0 |
 | `seeding` | runs without a binding, or whose generators all had one seed | 0.1.0 and 0.2.0 |
 | `rounding` | calibrations and sensitivity designs with fewer digits | 0.3.0 |
 | `plain_warnings` | warnings that are sentences, without a code | up to 0.3.0 |
 | `result_files` | folders of results without the hashes of their files | up to 0.3.0 |
 | `releases` | runs of users' models that get a warning about known faults | up to 0.7.0 |
 
-The model's process cannot import this package, so it translates the names of modules by itself:
-`calling/earlier_modules.py` those in the settings of releases up to 0.8.0, and
-`checkpoints/pickling.py` those in checkpoints.
+The model's process cannot import this package, so its `calling/earlier_modules.py` translates the
+names of modules in the settings of releases up to 0.8.0.
 """

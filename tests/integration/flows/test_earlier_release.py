@@ -12,7 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.user_models import model, request, stamp
+from quorumlab.sim_core.user_models import editing, model, request, stamp
 from quorumlab.sim_core.user_models.trials import first_steps
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program
@@ -217,3 +217,29 @@ def test_shared_forks_are_refused():
     refused = attempt(*WORDS, "isolation=shared")
     assert refused.code == 2
     assert all(word in refused.err for word in ("removed", "fork", "reimport"))
+
+
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
+@pytest.mark.parametrize(
+    ("text", "setting"),
+    [
+        ('{"town": "Zürich", "rate": 1}', "parameter_file=in.json"),
+        ('{"town": "Zürich", "rate": {{rate}}}', "templates=[in.json]"),
+    ],
+)
+def test_stored_runs_are_repeated_although_their_edited_file_is_not_utf_8(encoding, text, setting):
+    Path("in.json").write_text(text, encoding)
+    read = f"import json\nv = json.load(open('in.json', encoding={encoding!r}))\n"
+    write({"sim.py": read + "print('x =', v['rate'] * len(v['town']))"})
+    words = "--model", "python sim.py", setting, "parameters.rate=7", "experiment.replicates=1"
+    with pytest.MonkeyPatch.context() as patch:  # as 0.8.0
+        patch.setattr(stamp, "STAMP", 0)
+        patch.setattr(model, "STAMP", 0)
+        patch.setattr(editing, "is_from_before_stamps", lambda _: True)
+        ran(*words, name="e")
+    said("replay", quorumlab.load("e").runs["run_id"].iloc[0])
+    said("resume", "e", "experiment.replicates=2")
+    assert results("e") == [42, 42]
+    new = attempt(*words)
+    assert new.code == 2, new.out + new.err
+    assert "in.json: line 1 is not UTF-8 text" in new.err
