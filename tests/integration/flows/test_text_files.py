@@ -58,10 +58,11 @@ def test_archive_does_not_lose_the_authors_of_an_undecodable_citation():
 
 @pytest.mark.parametrize("collect", [(), ("collect.file=out.txt",)])
 def test_stray_bytes_of_a_program_change_no_number(collect):
-    text = b"\xef\xbb\xbfrate \xe1: 1\nrate \xe2: 2\n\x81\x00\ntime: 900\xb5s\n"
+    text = b"\xef\xbb\xbfrate \xe1: 1\nrate \xe2: 2\nrate \x9a: 3\n\x81\x00\ntime: 900\xb5s\n"
     write({"sim.py": f"import os\nos.write(1, {text})\nopen('out.txt', 'wb').write({text})"})
     done = ran("--model", "python sim.py", *collect, ONE_RUN)
     assert (done.values("rate á"), done.values("rate â")) == ([1], [2])
+    assert done.values("rate š") == [3]
     assert done.values("time") == [900]
 
 

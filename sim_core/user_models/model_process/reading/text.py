@@ -73,16 +73,21 @@ STRAY_BYTE = re.compile("[\\udc80-\\udcff]")
 
 
 def program_text(content: bytes) -> str:
-    r"""Return what a program has printed or written in UTF-8. A stray byte stands for its own code.
+    r"""Return what a program has printed or written in UTF-8, with stray bytes as in Windows-1252.
 
     The run is over by now, so it is too late to refuse. One sign for all stray bytes would merge
     names that differ, and hide a unit.
 
-    >>> program_text(b"Z\xc3\xbcrich: 900 \xb5s")
-    'Zürich: 900 µs'
+    >>> program_text(b"Z\xc3\xbcrich: 900 \xb5s, 5 \x80")
+    'Zürich: 900 µs, 5 €'
     """
     text = content.decode("utf-8-sig", "surrogateescape")
-    return text if text.isascii() else STRAY_BYTE.sub(lambda byte: chr(ord(byte[0]) & 0xFF), text)
+    return text if text.isascii() else STRAY_BYTE.sub(_stray_character, text)
+
+
+def _stray_character(match: re.Match[str]) -> str:
+    code = ord(match[0]) & 0xFF
+    return bytes([code]).decode("cp1252", "ignore") or chr(code)  # five codes are unassigned
 
 
 def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns = None) -> Values:
