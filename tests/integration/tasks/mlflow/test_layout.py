@@ -218,3 +218,9 @@ def test_compare_reads_the_points_of_several_sweeps_as_runs(folder, store):
     mlflow.search_runs(experiment_names=["q"], filter_string=today).to_csv("runs.csv")
     done = call("compare", "runs.csv")
     assert "2 points with 2 runs each" in done.out, done.out + done.err
+    for run in store.search_runs([old.info.experiment_id], f"params.seed = '2' and {today}"):
+        store.delete_tag(run.info.run_id, "quorumlab.stamp")
+    done = call("compare", "mlflow:q", "--metric", "wait", columns=400)
+    assert "4 points" in done.out, done.out + done.err
+    assert "quorumlab_release" in done.out
+    assert "up to 0.8.0" in done.out
