@@ -90,6 +90,8 @@ class Encodings:
         runs["lone"] = runs[ENTRY]
         if STEP in runs:
             runs[STEP] = runs.pop("place")
+        if table.kind == "courses" and (is_alone := self._is_alone(runs, "mean", "line")).any():
+            runs["has_no_line"] = is_alone
         runs["runs"] = pd.Series([list[float]()] * len(runs), dtype=object)
         return pd.concat([*parts, runs.assign(**{IS_SINGLE_RUN: True})], ignore_index=True)
 
@@ -165,10 +167,10 @@ class Encodings:
         """Whether only the dashes of their lines tell the entries apart."""
         return self.table.arrangement.color is not None and len(self.entries) > 1
 
-    def _is_alone(self, data: pd.DataFrame, field: str) -> pd.Series[bool]:
-        """Return whether each row has a value, while its neighbours on its curve have none."""
+    def _is_alone(self, data: pd.DataFrame, field: str, line: str = CURVE) -> pd.Series[bool]:
+        """Return whether each row has a value, while its neighbours on its line have none."""
         has_value = data[field].notna()
-        keys = [CURVE, *(f"c{position}" for position in self.table.arrangement.panels)]
+        keys = [line, *(f"c{position}" for position in self.table.arrangement.panels)]
         of_curve = has_value.groupby([data[key] for key in keys], sort=False)
         before, after = (of_curve.shift(shift, fill_value=False) for shift in (1, -1))
         return has_value & ~(before | after)

@@ -208,7 +208,7 @@ def _columns(placed: Encodings) -> list[Spec]:
 
 
 def _single_runs(placed: Encodings) -> list[Spec]:
-    """Return the layers of `kind: runs`. A run with a single step needs a dot, since it has no line."""
+    """Return the layers of `kind: runs`. A value that no line of its run reaches needs a dot."""
     table = placed.table
     styles = placed.styles
     is_run = {"filter": f"datum.{IS_SINGLE_RUN}"}
@@ -227,12 +227,12 @@ def _single_runs(placed: Encodings) -> list[Spec]:
             "detail": {"field": "line", "type": "nominal"},
             "strokeDash": styles["dash"],
         }
-        count = {"joinaggregate": [{"op": "count", "as": "n_steps"}], "groupby": ["line"]}
-        is_alone = {"filter": "datum.n_steps == 1"}
-        return [
-            layer(line, is_run, **encoding, **line_encoding),
-            layer(dots, is_run, count, is_alone, **encoding),
-        ]
+        layers = [layer(line, is_run, **encoding, **line_encoding)]
+        if "has_no_line" in placed.data:
+            if placed.has_only_dashes:
+                encoding["shape"] = _shapes_beside_dashes(placed)
+            layers.append(layer(dots, is_run, {"filter": "datum.has_no_line"}, **encoding))
+        return layers
     if table.kind == "pairs":
         assert table.x_axis is not None
         encoding["x"] = number_encoding("x", table.x_axis)

@@ -73,7 +73,8 @@ class Looks:
     def has_markers(self) -> bool:
         """Whether the marks have markers. Curves over time need them only if colour alone would differ."""
         if self.table.kind in ("courses", "ecdf"):
-            return self._has_both and not self._is_ordered and len(self.table.rows) > 0
+            are_for_colours = not self._is_ordered and len(self.table.rows) > 0
+            return self._has_both and (are_for_colours or self._entries_need_markers)
         return self.table.kind not in FILLED
 
     @property
@@ -86,20 +87,21 @@ class Looks:
 
     @cached_property
     def _entries_with_lone_dots(self) -> set[int]:
-        """The entries with a value that no line over a factor reaches."""
+        """The entries with a value that no line reaches."""
         table = self.table
-        if table.kind != "curves" or not self.has_lines:
+        if table.kind not in ("curves", "courses") or not self.has_lines:
             return set()
         arrangement = table.arrangement
         rows = table.rows
         of_panels = arrangement.layout.codes[rows["cell"]][:, list(arrangement.panels)].T
-        curves = rows.groupby([self.colour_of(rows), rows["entry"].to_numpy(), *of_panels])
-        lone = (
-            curve_rows
-            for _, curve_rows in curves
-            if without_neighbour(curve_rows["value"].to_numpy()).any()
-        )
-        return {int(curve_rows["entry"].iloc[0]) for curve_rows in lone}
+        lines = [*rows.groupby([self.colour_of(rows), rows["entry"].to_numpy(), *of_panels])]
+        if table.kind == "courses" and table.run_rows is not None:
+            lines += table.run_rows.groupby(["cell", "entry", "replicate"])
+        return {
+            int(line["entry"].iloc[0])
+            for _, line in lines
+            if without_neighbour(line["value"].to_numpy()).any()
+        }
 
     @property
     def _entries_need_markers(self) -> bool:

@@ -144,9 +144,10 @@ class Panel:
         opacity = float(np.clip(2.2 / np.sqrt(lines.ngroups), 0.15, 0.9))
         style = {"color": look.color, "linestyle": look.dashes, "linewidth": THIN}
         style |= {"alpha": opacity / 2 if self._has_estimates else opacity, **_steps(self.table)}
+        marker = look.marker if self.looks.has_markers else "."
         for _, run_rows in lines:
             lone = without_neighbour(run_rows["value"].to_numpy())
-            markers = {"marker": ".", "markevery": lone.tolist()} if lone.any() else {}
+            markers = {"marker": marker, "markevery": lone.tolist()} if lone.any() else {}
             self.axes.plot(
                 run_rows["place"], run_rows["value"], label=_label(label), **style, **markers
             )
