@@ -61,7 +61,8 @@ def figure_of(
         assert figure is not None
         box = given[0].get_window_extent()
         size = box.width / figure.dpi, box.height / figure.dpi
-        _fill(figure, given, slots, tables, size, is_own=False)
+        keyed = _draw_panels(figure, given, slots, tables, size)
+        _add_words(figure, keyed, size[0], is_own=False)
         return figure
     with paper_style(project, keeps_changes=keeps_changes) as has_size:
         figure = Figure(figsize=None if has_size else panels.size_of(slots), layout="constrained")
@@ -72,9 +73,12 @@ def figure_of(
         width, height = figure.get_size_inches()
         n_margins = n_columns if len(tables) == len(slots) else 1
         size = (width - MARGIN * n_margins) / n_columns, (height - MARGIN) / n_rows
-        above = _fill(figure, all_axes, slots, tables, size, is_own=True)
+        keyed = _draw_panels(figure, all_axes, slots, tables, size)
         if not has_size:
-            figure.set_figheight(height + above)
+            _make_room_for_ticks(figure, all_axes, slots)
+        above = _add_words(figure, keyed, size[0], is_own=True)
+        if not has_size:
+            figure.set_figheight(figure.get_figheight() + above)
         embed_fonts(figure)
     return for_notebooks(figure)
 
@@ -91,43 +95,49 @@ def _as_png(figure: Figure) -> bytes:
     return file.getvalue()
 
 
-def _fill(
+def _draw_panels(
     figure: Figure,
     all_axes: Sequence[Axes],
     slots: Sequence[Slot],
     tables: Sequence[FigureTable],
     size: tuple[float, float],
-    *,
-    is_own: bool,
+) -> list[tuple[Looks, list[Axes]]]:
+    """Draw all panels. Return the looks and the axes of each table."""
+    keyed = []
+    for place, table in enumerate(tables):
+        block = [index for index, slot in enumerate(slots) if slot.table == place]
+        looks = Looks(finite(table))
+        axes = [all_axes[index] for index in block]
+        _draw_table(figure, axes, [slots[index] for index in block], table, looks, size)
+        keyed.append((looks, axes))
+    return keyed
+
+
+def _make_room_for_ticks(figure: Figure, all_axes: Sequence[Axes], slots: Sequence[Slot]) -> None:
+    """Enlarge a figure so that its panels keep their height and enough of their width."""
+    below, beside = np.zeros((2, *panels.shape_of(slots)))
+    for axes, slot in zip(all_axes, slots, strict=True):
+        below[slot.row, slot.column] = scales.overhang(axes.xaxis)
+        beside[slot.row, slot.column] = max(0, scales.overhang(axes.yaxis) - scales.MOST_BESIDE)
+    more = beside.max(axis=0).sum(), below.max(axis=1).sum()
+    figure.set_size_inches(figure.get_size_inches() + more)
+
+
+def _add_words(
+    figure: Figure, keyed: Sequence[tuple[Looks, list[Axes]]], inches: float, *, is_own: bool
 ) -> float:
-    """Draw all panels and their keys. Return the inches that legends take above the panels."""
-    looks = [Looks(finite(table)) for table in tables]
-    blocks = [
-        [index for index, slot in enumerate(slots) if slot.table == table_index]
-        for table_index in range(len(tables))
-    ]
-    for table, table_looks, block in zip(tables, looks, blocks, strict=True):
-        _draw_table(
-            figure,
-            [all_axes[index] for index in block],
-            [slots[index] for index in block],
-            table,
-            table_looks,
-            size,
-        )
-    keyed = [
-        (table_looks, [all_axes[index] for index in block])
-        for table_looks, block in zip(looks, blocks, strict=True)
-    ]
-    keyed = [(table_looks, axes) for table_looks, axes in keyed if table_looks.table.kind != "map"]
-    is_shared = all(_is_same_key(table_looks, keyed[0][0]) for table_looks, _ in keyed)
+    """Place the titles of steps and the legends. Return the inches that legends take above the panels."""
+    move_off_marks(figure, [panel_axes for _, axes in keyed for panel_axes in axes])
+    keyed = [(looks, axes) for looks, axes in keyed if looks.table.kind != "map"]
+    is_shared = all(_is_same_key(looks, keyed[0][0]) for looks, _ in keyed)
     if keyed and is_shared:
         keyed = [(keyed[0][0], [panel_axes for _, axes in keyed for panel_axes in axes])]
-    move_off_marks(figure, all_axes)
-    heights = [
-        add_legend(figure, axes, table_looks, inches=size[0], is_shared=is_shared and is_own)
-        for table_looks, axes in keyed
-    ]
+    heights = []
+    for looks, axes in keyed:
+        width = scales.width_beside_labels(axes[0], inches)
+        heights.append(
+            add_legend(figure, axes, looks, inches=width, is_shared=is_shared and is_own)
+        )
     return max(heights, default=0)
 
 

@@ -21,15 +21,16 @@ from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.axes import has_axis, number_axis
 from quorumlab.sim_core.findings.figures.table import FigureTable
-from quorumlab.sim_core.findings.plotting.lettering import characters_in
 from quorumlab.sim_core.findings.plotting.looks import NEUTRAL, Looks
 from quorumlab.sim_core.findings.plotting.marks import MOST_AS_VECTORS, fill_of
-from quorumlab.sim_core.findings.plotting.scales import norm_of, place_names, place_numbers
-from quorumlab.sim_core.text.math_titles import as_plain
+from quorumlab.sim_core.findings.plotting.scales import (
+    norm_of,
+    place_names,
+    place_numbers,
+    width_beside_labels,
+)
 
 BORDER: dict[str, Any] = {"color": "white", "linewidth": 1.2}
-USUAL_LABEL = 4
-"""The characters of a row's label for which a panel's margin has room."""
 NARROWEST = 0.5
 """The least `_evenness` of values that stand at their true places."""
 
@@ -63,13 +64,9 @@ def draw_map(
     arrangement = table.arrangement
     assert arrangement.x is not None
     assert arrangement.color is not None
-    longest = max(
-        len(as_plain(arrangement.color.label(level))) for level in arrangement.color.levels
-    )
-    beside = max(0, longest - USUAL_LABEL) / characters_in(1, "ytick.labelsize")
-    width = max(size[0] - beside, size[0] / 3)
-    x, x_edges = _cells(axes, "x", arrangement.layout.factors[arrangement.x], width)
     y, y_edges = _cells(axes, "y", arrangement.color, size[1])
+    width = width_beside_labels(axes, size[0])
+    x, x_edges = _cells(axes, "x", arrangement.layout.factors[arrangement.x], width)
     across = arrangement.layout.codes[rows["cell"], arrangement.x]
     down = arrangement.color_codes[rows["cell"]]
     values = np.full((len(y), len(x)), np.nan)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -15,7 +16,7 @@ from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.findings.figures.axes import Axis, number_axis
 from quorumlab.sim_core.findings.plotting.lettering import characters_in, lettered
-from quorumlab.sim_core.text.math_titles import as_plain
+from quorumlab.sim_core.text.math_titles import as_plain, wrapped
 
 LINEAR_PART = 0.4
 """The length of the linear part of a `symlog` axis, in powers of ten."""
@@ -23,6 +24,14 @@ MOST_LEVEL_TICKS = 8
 SLANT = 35
 BETWEEN_MARGINS = 0.7
 """About the share of a panel's room that its values span, if long labels reach beyond its ends."""
+SHORT_LINE = 12
+"""The characters in a line of a label that takes room from its panel."""
+LINE_HEIGHT = 2.4
+"""In widths of a character."""
+USUAL_LABEL = 4
+"""The widths of a character that a panel's margin has for its tick labels."""
+MOST_BESIDE = 1.1
+"""The inches of its width that a panel gives up for long tick labels."""
 
 
 def set_scale(axes: Axes, name: str, axis: Axis) -> None:
@@ -80,12 +89,13 @@ def place_numbers(axes: Axes, name: str, factor: Factor, axis: Axis, inches: flo
     needed = 1 + max(map(len, labels)) if name == "x" else 3
     has_room = characters_in(narrowest * inches) >= needed and len(levels) <= MOST_LEVEL_TICKS
     if factor.titles_of_values or has_room:
-        drawn.set_ticks(levels, [lettered(_with_minus(label)) for label in labels])
+        labels = list(map(_with_minus, labels))
+        if factor.titles_of_values:
+            gap = narrowest * inches * (BETWEEN_MARGINS if name == "x" else 1)
+            _set_names(drawn, levels, labels, characters_in(gap, f"{name}tick.labelsize"))
+        else:
+            drawn.set_ticks(levels, list(map(lettered, labels)))
         drawn.set_minor_locator(ticker.NullLocator())
-        width = characters_in(narrowest * inches * BETWEEN_MARGINS, "xtick.labelsize") - 1
-        longest = max(len(as_plain(label)) for label in labels)
-        if name == "x" and factor.titles_of_values and longest > width:
-            _slant(drawn, width)
     elif axis.scale == "linear" and (levels == levels.round()).all():
         use_whole_ticks(drawn)
     return levels
@@ -110,30 +120,71 @@ def place_names(axes: Axes, name: str, factor: Factor, inches: float) -> Values:
     drawn = getattr(axes, f"{name}axis")
     places = np.arange(len(factor.levels), dtype=float)
     labels = [factor.label(level) for level in factor.levels]
-    longest = max(len(word) for label in labels for word in as_plain(label).split(" "))
     room = characters_in(inches, f"{name}tick.labelsize")
-    stride = 1
-    are_numbers = factor.is_number and not factor.titles_of_values
     if factor.is_number:
         labels = list(map(_with_minus, labels))
-    if are_numbers:
-        stride = math.ceil(len(labels) * (longest + 1 if name == "x" else 3) / max(1, room))
-    width = room * stride // len(labels) - 1
-    is_slanted = name == "x" and longest > width and not are_numbers
-    max_characters = max(width, longest) if name == "x" and not is_slanted else 24
-    drawn.set_ticks(places[::stride], _in_lines(labels[::stride], max_characters))
-    if is_slanted:
-        _slant(drawn, width)
+    if factor.is_number and not factor.titles_of_values:
+        needed = max(map(len, labels)) + 1 if name == "x" else 3
+        stride = math.ceil(len(labels) * needed / max(1, room))
+        drawn.set_ticks(places[::stride], list(map(lettered, labels[::stride])))
+    else:
+        _set_names(drawn, places, labels, room // len(labels))
     getattr(axes, f"set_{name}lim")(-0.5, len(places) - 0.5)
     return places
 
 
-def _slant(drawn: DrawnAxis, width: int) -> None:
-    """Rotate the labels below an axis. Each label has room for `width` characters."""
-    is_upright = width < 2
+def _set_names(drawn: DrawnAxis, places: Values, labels: Sequence[str], gap: int) -> None:
+    """Label ticks that are `gap` characters apart. Labels are wrapped, or else slanted, to fit."""
+    if drawn.axis_name == "y":
+        drawn.set_ticks(places, _in_lines(labels, _shortest_lines(labels, gap)))
+        return
+    for width in range(max(gap - 1, SHORT_LINE), 0, -1):
+        if _are_apart([_size(label, width)[0] + 1 for label in labels], gap):
+            drawn.set_ticks(places, _in_lines(labels, width))
+            return
+    # Slanted labels hang from their ticks, and the first one takes room from the panel.
+    width = _shortest_lines(labels, gap * math.sin(math.radians(SLANT)), is_centred=False)
+    reach = _size(labels[0], width)[0] * math.cos(math.radians(SLANT)) - 2 * USUAL_LABEL
+    n_lines = max(_size(label, width)[1] for label in labels)
+    is_upright = gap - max(0, reach) / len(labels) < 3 * n_lines
+    drawn.set_ticks(places, _in_lines(labels, width))
     for label in drawn.get_ticklabels():
         label.set(rotation=90 if is_upright else SLANT, rotation_mode="anchor", ha="right")
         label.set(va="center" if is_upright else "top")
+
+
+def _shortest_lines(labels: Sequence[str], gap: float, *, is_centred: bool = True) -> int:
+    """Return the least length of lines with which labels fit above each other, `gap` characters apart."""
+    longest = max(map(len, labels))
+    for width in range(SHORT_LINE, longest):
+        heights = [LINE_HEIGHT * _size(label, width)[1] for label in labels]
+        if _are_apart(heights, gap) if is_centred else max(heights) <= gap:
+            return width
+    return longest
+
+
+def _size(label: str, width: int) -> tuple[int, int]:
+    """Return the length of a wrapped label's longest line, and its number of lines."""
+    lines = wrapped(label, width).split("\n")
+    return max(len(as_plain(line)) for line in lines), len(lines)
+
+
+def _are_apart(sizes: Sequence[float], gap: float) -> bool:
+    """Return whether labels of these sizes fit if they are centred on their ticks."""
+    return all(sum(pair) / 2 <= gap for pair in pairwise(sizes))
+
+
+def overhang(drawn: DrawnAxis) -> float:
+    """Return the inches by which the tick labels of an axis exceed a panel's usual margin."""
+    boxes = [label.get_window_extent() for label in drawn.get_ticklabels()]
+    pixels = max((box.height if drawn.axis_name == "x" else box.width for box in boxes), default=0)
+    usual = USUAL_LABEL / characters_in(1, f"{drawn.axis_name}tick.labelsize")
+    return max(0, float(pixels / drawn.axes.figure.dpi) - usual)
+
+
+def width_beside_labels(axes: Axes, inches: float) -> float:
+    """Return what the labels of its vertical axis leave of a panel's width."""
+    return max(inches - min(overhang(axes.yaxis), MOST_BESIDE), inches / 3)
 
 
 def keep_numbers_apart(drawn: DrawnAxis, inches: float) -> None:

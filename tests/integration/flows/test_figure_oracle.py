@@ -36,6 +36,8 @@ FIGURES = {
     7104: (6,),
     7124: (5,),
     7224: (9,),
+    72011: (1, 7, 14),
+    72018: (11,),
 }
 """The numbers of the figures of each seed. Number 0 is the default figure, and 18 a function."""
 
@@ -47,7 +49,7 @@ def expectations(seed, numbers):
     return [expect(study, cells, descriptions[number]) for number in numbers if 0 < number < 18]
 
 
-@pytest.mark.nightly_except("2", "7", "8", "57", "64", "73")
+@pytest.mark.nightly_except("2", "7", "8", "57", "64", "73", "72011", "72018")
 @pytest.mark.parametrize("seed", FIGURES)
 def test_random_figures_show_what_a_plain_loop_computes(seed, tmp_path):
     verdicts = try_study(seed, tmp_path, numbers=FIGURES[seed])

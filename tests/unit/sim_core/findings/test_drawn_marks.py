@@ -1,4 +1,4 @@
-"""Trend lines, the cells of an image and the shapes of markers lie where they should."""
+"""Trend lines, the cells of an image, markers and long labels lie where they should."""
 
 import math
 import re
@@ -13,6 +13,7 @@ from quorumlab.sim_core.findings.figures.source import Source
 from quorumlab.sim_core.findings.figures.tabulate import tables_of
 from quorumlab.sim_core.findings.plotting.assembly import figure_of, for_notebooks
 from quorumlab.sim_core.findings.plotting.read_marks import own_marks
+from tests.support.figure_oracle.artists.crowding import flaws_of_texts
 from tests.support.statistics.sweeps import runs_of
 
 
@@ -67,3 +68,20 @@ def test_markers_beyond_the_usual_shapes_are_stars_with_one_more_point_each():
         assert corners[0] == (0, -1.2)
         radii = [math.hypot(*corner) for corner in corners]
         assert radii == pytest.approx([1.2, 0.4] * n_points, abs=0.01)
+
+
+@pytest.mark.parametrize(
+    "name", ["Patients seen within four hours", "seen_within_four_hours_of_arrival"]
+)
+@pytest.mark.parametrize("n_names", [2, 9])
+@pytest.mark.parametrize(("x", "color"), [("a", "b"), ("b", "a")])
+def test_long_names_of_values_leave_room_for_a_map(name, n_names, x, color, tmp_path):
+    points = [
+        {"a": f"{name} {a}", "b": b} for a in range(n_names) for b in ("ring", "star", "wheel")
+    ]
+    runs = runs_of(lambda _, a, b: {"cost relative to the control": len(a + b)}, points, 1)
+    tables = tables_of(Figure(x=x, color=[color], kind="heatmap"), Source(runs))
+    figure = figure_of(tables, tmp_path)
+    figure.draw_without_rendering()
+    assert list(flaws_of_texts(figure, [])) == []
+    assert min(figure.axes[0].bbox.size / figure.dpi) > 0.7
