@@ -2,7 +2,7 @@
 
     .venv/bin/python docs/write_configuration.py
 
-Meanings and ranges are those of `quorumlab.sim_core.config`, defaults those of `quorumlab run`: what conf/
+Meanings and ranges are those of `quorumlab.sim_core.settings`, defaults those of `quorumlab run`: what conf/
 says, and what the schema says where conf/ is silent.
 """
 
@@ -17,7 +17,7 @@ from omegaconf import OmegaConf
 
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
-from quorumlab.sim_core.user_models.settings import ExternalExperiment
+from quorumlab.sim_core.user_models.settings.external import ExternalExperiment
 
 DOCS = Path(__file__).resolve().parent
 CONF = DOCS.parent / "conf"

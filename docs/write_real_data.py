@@ -23,12 +23,12 @@ from nab_scoring import Window, best_threshold, detections_score, normalised, pr
 from numpy.typing import NDArray
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.analysis.intervals import Interval, interval
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.engine.detectors import make_detector
 from quorumlab.sim_core.built_in.engine.metrics import summarise
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.built_in.engine.traffic.datasets import STREAMS
+from quorumlab.sim_core.results.intervals import Interval, interval
 from quorumlab.sim_core.runs.plan import plan_runs
 
 PAGE = Path(__file__).resolve().parent / "built-in" / "detectors.md"

@@ -24,8 +24,6 @@ from rich.markup import escape
 from rich.table import Table
 
 from quorumlab.flows.job_choice import JOBS
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.deletion import delete_unused, unused_attempts
@@ -43,9 +41,11 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.shorter_tables import delete_shorter_tables, sizes_of_shorter_tables
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.ledger import RetentionConfig
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal

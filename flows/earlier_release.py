@@ -1,7 +1,7 @@
 """Decide whether an experiment that an earlier release has stored goes on, or starts over.
 
 `resume` reads an experiment's settings from the ledger. For a user's model, they may have an earlier
-stamp (`sim_core/user_models/stamp.py`). Today's runs may then differ from the stored ones, and one answer
+stamp (`sim_core/user_models/settings/stamp.py`). Today's runs may then differ from the stored ones, and one answer
 must not mix the two. But to start over can cost days, and most models are unaffected by an upgrade. So:
 
 | The stored experiment | What happens |
@@ -22,7 +22,6 @@ from collections.abc import Sequence
 from quorumlab.flows.job_choice import is_for_slurm
 from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.stored_plan import stored_plan
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.earlier.releases import is_before_0_8
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
@@ -30,8 +29,9 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.text.escaping import for_terminal

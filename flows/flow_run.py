@@ -39,7 +39,6 @@ from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.flows.services.prefect_server import expect_server, is_temporary, logged_in
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     PrefectLost,
     PrefectUnreachable,
@@ -48,6 +47,7 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.execution.batch_context import BatchContext

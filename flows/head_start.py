@@ -23,7 +23,7 @@ from typing import Any
 from quorumlab.flows.environment import expect_usable_by_prefect, prepare_environment
 from quorumlab.tasks.fork_servers import allow_forks, fork_server, importing_for_children, may_fork
 
-OF_WORKERS = ("quorumlab.tasks.execution.worker_process",)
+OF_WORKERS = ("quorumlab.tasks.executors.worker_process",)
 OF_THE_COMMAND = ("quorumlab.flows.config.compose", "quorumlab.flows.launch")
 OF_HELPERS = ("pandas", "pyarrow.parquet", "scipy.special")
 DECISIVE = ("workspace", "executor", "orchestrator", "output", "validation")

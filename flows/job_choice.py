@@ -6,7 +6,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.config import ExperimentConfig
+    from quorumlab.sim_core.settings import ExperimentConfig
 
 JOBS = "jobs"
 """The folder of a workspace that has a folder for each job."""

@@ -49,17 +49,17 @@ from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.stored_runs_check import Say, expect_same_variables, renewals, with_renewals
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_in_parts
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import expect_unix

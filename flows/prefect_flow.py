@@ -17,15 +17,15 @@ from quorumlab.flows.deployed.experiment_steps import deployed, run_composed, te
 from quorumlab.flows.deployed.run_names import given_name
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.flow_run import FlowWork, run_in_flow
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
 )
-from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.execution.open_executor import preferring_ray
+from quorumlab.tasks.executors.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.session import ProgressListener

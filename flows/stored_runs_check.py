@@ -1,7 +1,7 @@
 """Check that a model's stored runs still hold, where their files cannot tell.
 
 `prepare` (`flows/launch.py`) asks this of each named plan. A user's model refuses to add runs under a
-changed environment variable, and may name a stored run to repeat (`user_models/repeated_run.py`). If the
+changed environment variable, and may name a stored run to repeat (`user_models/running/repeated_run.py`). If the
 repeat differs, the plan gets another code hash, and so reuses nothing.
 
 Two cases keep their runs. A command that only draws a finished study in another way repeats none. And an
@@ -16,17 +16,17 @@ from dataclasses import replace
 from typing import Any
 
 from quorumlab.flows.stored_plan import stored_plan, stored_spec
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.same_run import RunContent, compare_contents
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.tasks.name import NamedPlan
 

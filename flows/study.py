@@ -22,12 +22,12 @@ from quorumlab.flows.deployed.experiment_steps import (
 from quorumlab.flows.deployed.field_types import Study
 from quorumlab.flows.deployed.run_names import given_name
 from quorumlab.flows.speed.watch import with_speed
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import without_logins

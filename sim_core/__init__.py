@@ -4,15 +4,17 @@
 package imports neither of them, and not Prefect, Ray, MLflow, Hydra or Great Expectations. Each
 package below explains itself in its `__init__.py`. In the order in which an experiment needs them:
 
-- `config` has the settings that all experiments share, on the base classes in `schema.py`.
-- `model_interface` says what a model must offer, and `model_registry.py` finds a model by its name.
-- `user_models` runs the models that users bring. `versions` stores their projects' files.
+- `settings` has what a study can say, and its formulas, on the base classes in `schema.py`.
+- `model_interface` says what a model must offer, and finds a model by its name.
+- `user_models` runs the models that users bring. `model_process` is the program that it starts in the
+  user's Python, and `versions` stores the projects' files.
 - `built_in` is quorumlab's own model, a network that detects attacks.
 - `runs` plans runs, gives them keys (with `hashing.py`), and simulates them in segments.
 - `ledger` is the database that stores runs, and decides which stored run can be reused.
 - `methods` has the kinds of study, such as a sweep or a search. They choose what runs next.
-- `metrics` describes results, `analysis` compares them, and `findings` holds the answer.
-- `tables` reads the results of other programs, so that `analysis` can compare those too.
+- `results` reads the finished runs, and `inference` compares them.
+- `answers` words what was found, and `figures` draws it.
+- `tables` reads the results of other programs, so that `inference` can compare those too.
 
 All of them use `errors.py`, `text` (limits, escaping and wording) and `system` (folders and the
 machine).

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.model_interface.capabilities import Capability
 from quorumlab.sim_core.model_interface.provenance import Stored
+from quorumlab.sim_core.settings import ExperimentConfig
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger

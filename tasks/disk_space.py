@@ -14,7 +14,6 @@ from statistics import fmean
 
 from rich.filesize import decimal
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.ledger.attempts import attempts_at
 from quorumlab.sim_core.ledger.choice import with_result
@@ -24,6 +23,7 @@ from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import listed
 
 MOST_POINTS = 12

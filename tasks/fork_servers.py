@@ -43,9 +43,9 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, NoReturn
 
+from quorumlab.sim_core.model_process.fork_server import serve_forks
+from quorumlab.sim_core.model_process.system.threads import n_threads
 from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS, can_fork
-from quorumlab.sim_core.user_models.model_process.fork_server import serve_forks
-from quorumlab.sim_core.user_models.model_process.system.threads import n_threads
 
 _servers: list[socket.socket] = []
 """The sockets on which the fork servers receive requests, oldest server first."""

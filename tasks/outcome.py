@@ -7,12 +7,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.comparison.statements import Answer
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.analysis.stored_runs import Execution
-from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.statements import Answer
 from quorumlab.sim_core.ledger.writer import QueueCounts
+from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
 
 

@@ -10,18 +10,18 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_interface.capabilities import Preparation, Sizing
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.point_maker import expect_whole_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.slices import settings_of_point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
+from quorumlab.tasks.executors.capacity import refuse_what_does_not_fit
 
 NOTICED_SECONDS = 1.0
 """A run that is certain to time out is rejected in advance only if it takes longer than this.
@@ -75,9 +75,9 @@ def renewed(
 
 
 def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
-    from quorumlab.sim_core.analysis.comparison.factors import PointResult  # imports NumPy
-    from quorumlab.sim_core.findings.figures.placing import expect_drawable
-    from quorumlab.sim_core.findings.of_study import figures_of
+    from quorumlab.sim_core.answers.of_study import figures_of
+    from quorumlab.sim_core.figures.tables.placing import expect_drawable
+    from quorumlab.sim_core.inference.factors import PointResult  # imports NumPy
     from quorumlab.tasks.report.figure_functions import expect_functions
 
     if config.optimise.factors or config.calibrate.factors:
@@ -95,7 +95,7 @@ def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
 
 def early_title_doubts(config: ExperimentConfig, plan: Plan) -> list[Doubt]:
     """Return the warnings about a study's titles that need no runs."""
-    from quorumlab.sim_core.findings.title_checks import has_titles, title_doubts
+    from quorumlab.sim_core.answers.title_checks import has_titles, title_doubts
 
     return title_doubts(config, _settings_by_label(plan), None) if has_titles(config) else []
 

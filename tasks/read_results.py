@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_points import NOT_COMPARED
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_points import NOT_COMPARED
 from quorumlab.sim_core.ledger.extensions import forget_earlier
 from quorumlab.sim_core.ledger.validation_report import ValidationReport
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.session import Session

@@ -12,8 +12,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DataError, MlflowUnread, UserError
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import listed, without_logins
 

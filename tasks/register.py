@@ -19,14 +19,14 @@ from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back, ke
 from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.history import memory_of
-from quorumlab.sim_core.metrics.meanings import as_json
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.recording import Recording
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.settings.metrics.meanings import as_json
 from quorumlab.tasks.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.name_use import Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment

@@ -14,10 +14,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import OwnershipLost
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import Presence, present
 from quorumlab.sim_core.ledger.location import remember_ledger
@@ -27,6 +26,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.system.log import BothLoggers

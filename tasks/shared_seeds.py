@@ -13,11 +13,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from quorumlab.sim_core.analysis.designs import shared_seed_doubt
-from quorumlab.sim_core.analysis.stored_runs import seeds_of_points
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.model_interface.registry import load_model, stored_model
 from quorumlab.sim_core.model_interface.seeds import (
     ENOUGH_RUNS,
     SHARED_SEED,
@@ -25,9 +23,11 @@ from quorumlab.sim_core.model_interface.seeds import (
     SingleSeed,
     is_factor,
 )
-from quorumlab.sim_core.model_registry import load_model, stored_model
+from quorumlab.sim_core.results.stored_runs import seeds_of_points
+from quorumlab.sim_core.runs.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import REFUSED, State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.tasks.session import Session
 
 

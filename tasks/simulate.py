@@ -31,30 +31,28 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from quorumlab.sim_core.analysis.stored_runs import Execution
-from quorumlab.sim_core.config.metrics import named_metrics
-from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
 from quorumlab.sim_core.methods.choice import method_of, questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
+from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.versions.copies import remove_abandoned
 from quorumlab.sim_core.versions.delivery import Delivery
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Adaptation, Batch
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
-from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
 from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
-from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.room import Room
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
@@ -62,6 +60,8 @@ from quorumlab.tasks.execution.schedule import Schedule, has_warm_ups
 from quorumlab.tasks.execution.single_runs import RUNS_ONCE, FirstRuns, first_runs_of
 from quorumlab.tasks.execution.stored_progress import announce_round
 from quorumlab.tasks.execution.workload import Workload
+from quorumlab.tasks.executors.executor import Executor
+from quorumlab.tasks.executors.open_executor import describe_start, open_executor
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.outcome import SimulationEffort

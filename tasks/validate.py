@@ -16,7 +16,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunInvalid
 from quorumlab.sim_core.ledger.coverage import report_on
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -25,6 +24,7 @@ from quorumlab.sim_core.ledger.validation import changed_runs, find_failures, fi
 from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, tally
 from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.runs.run_row import DESCRIBED, RunRow, State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session

@@ -18,15 +18,15 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_parts
-from quorumlab.sim_core.analysis.metric_columns import as_dict
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.config.figures import SETTINGS_FILE
-from quorumlab.sim_core.findings.of_study import FIGURES, source_of
+from quorumlab.sim_core.answers.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
 from quorumlab.sim_core.ledger.validation_report import ValidationReport
+from quorumlab.sim_core.results.frames import StepsOf, runs_frame, steps_in_parts
+from quorumlab.sim_core.results.metric_columns import as_dict
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.sim_core.runs.records.stored import descriptions
+from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.escaping import yaml_text
@@ -45,8 +45,8 @@ from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.findings.charts.gallery import Gallery
-    from quorumlab.sim_core.findings.charts.sections import Section
+    from quorumlab.sim_core.figures.charts.gallery import Gallery
+    from quorumlab.sim_core.figures.charts.sections import Section
 
 HIDDEN = {
     "number",
@@ -207,7 +207,7 @@ def steps_source(session: Session) -> StepsOf:
 
     The function reads `steps.parquet` if possible, which is faster than reading the ledger.
     """
-    from quorumlab.sim_core.analysis.steps_file import read_steps  # imports pandas
+    from quorumlab.sim_core.results.steps_file import read_steps  # imports pandas
 
     path = session.folder / STEPS
     if session.config.output.tables and path.exists():
@@ -277,7 +277,7 @@ def _write_figures(session: Session, outcome: Outcome, origin: str) -> tuple[Gal
 
 
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
-    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+    from quorumlab.sim_core.results.steps_file import write_steps  # imports pandas
 
     runs = session.folder / RUNS
     steps = session.folder / STEPS
@@ -298,7 +298,7 @@ def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:
 
 
 def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
-    from quorumlab.sim_core.findings.charts.gallery import main_charts, resource_curves
+    from quorumlab.sim_core.figures.charts.gallery import main_charts, resource_curves
 
     findings = outcome.conclusion
     is_main = session.config.output.plots == "main"

@@ -13,7 +13,7 @@ from quorumlab.flows.speed.benchmarks.measuring import PROGRAM_FIGURES
 from quorumlab.flows.speed.benchmarks.reports import FOLDER, history, trend
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.text.escaping import for_markdown
-from quorumlab.sim_core.user_models.speed.flame_graph import FLAME_GRAPH
+from quorumlab.sim_core.user_models.timing.findings.flame_graph import FLAME_GRAPH
 
 FURTHER_COLUMNS = (*PROGRAM_FIGURES, "import_seconds", "warm_up_seconds", "verdict")
 

@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import counted
-from quorumlab.sim_core.user_models.settings import name_of
+from quorumlab.sim_core.user_models.settings.external import name_of
 from quorumlab.tasks.history.night_verdict import Status, verdict_of
 from quorumlab.tasks.report.json_files import reading_json
 

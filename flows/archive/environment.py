@@ -33,10 +33,10 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.machine.paths import python_in
 from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.cluster import RELEASE
-from quorumlab.sim_core.user_models.frozen import executable_of
-from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.pool import described
-from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.pool import described
+from quorumlab.sim_core.user_models.reuse.frozen import executable_of
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.store import VersionStore, hold, version_of
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.tasks.history.growth import DECISIVE_PACKAGES

@@ -39,7 +39,7 @@ from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.read_variables import without_hashes
+from quorumlab.sim_core.user_models.process.read_variables import without_hashes
 from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Contents, Record, Use

@@ -32,7 +32,6 @@ import numpy as np
 
 from quorumlab.flows.archive.environment import own_differences, with_todays_libraries
 from quorumlab.flows.stored_plan import stored_plan
-from quorumlab.sim_core.config.experiment import ExecutorConfig
 from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -52,9 +51,10 @@ from quorumlab.sim_core.runs.same_run import (
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.schema import ModelSettings
-from quorumlab.sim_core.user_models.settings import ExternalSettings
-from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.execution.open_executor import open_executor
+from quorumlab.sim_core.settings.experiment import ExecutorConfig
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
+from quorumlab.tasks.executors.executor import Executor
+from quorumlab.tasks.executors.open_executor import open_executor
 
 SAMPLE = 20
 RUNS_IN_BATCH = 25

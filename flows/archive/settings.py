@@ -18,16 +18,16 @@ from typing import Any
 from quorumlab.flows.archive.container import WORKSPACE
 from quorumlab.flows.archive.project import ProjectFiles
 from quorumlab.flows.archive.records import Records
-from quorumlab.sim_core.config import ExperimentConfig, SqliteLedger
-from quorumlab.sim_core.config.figures import SECTION as FIGURES
-from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_process.programs import parts_of
+from quorumlab.sim_core.settings import ExperimentConfig, SqliteLedger
+from quorumlab.sim_core.settings.figures import SECTION as FIGURES
+from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import relative_name, with_slashes
-from quorumlab.sim_core.user_models.model_process.programs import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.tasks.report.study_figures import inputs_of

@@ -26,7 +26,7 @@ from quorumlab.sim_core.ledger.copying import copy_experiments
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_registry import MODELS
+from quorumlab.sim_core.model_interface.registry import MODELS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace

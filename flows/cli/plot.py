@@ -111,9 +111,9 @@ def plot(
     quorumlab plot shop --x speed --y wait --color tills -o wait.pdf
     """
     from quorumlab.flows.cli.commands import plot as command
-    from quorumlab.sim_core.config.experiment import validated
-    from quorumlab.sim_core.config.figures import Figure
     from quorumlab.sim_core.runs.slices import parse_where
+    from quorumlab.sim_core.settings.experiment import validated
+    from quorumlab.sim_core.settings.figures import Figure
     from quorumlab.sim_core.tables.request import Request
     from quorumlab.sim_core.text.escaping import for_terminal
     from quorumlab.tasks.read_table import is_table

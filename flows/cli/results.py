@@ -199,8 +199,8 @@ def compare(
 
 
 def _parse_tradeoff(text: str) -> Any:
-    from quorumlab.sim_core.config.design import TradeOffConfig
-    from quorumlab.sim_core.config.experiment import validated
+    from quorumlab.sim_core.settings.design import TradeOffConfig
+    from quorumlab.sim_core.settings.experiment import validated
 
     if text.count(",") != 1:
         raise UserError(

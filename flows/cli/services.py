@@ -66,7 +66,7 @@ def dashboard(
 )
 def ray(context: typer.Context) -> None:
     """Run Ray's command line, without usage reports or cloud detection."""
-    from quorumlab.tasks.execution.quiet_ray import quiet_ray, require_token
+    from quorumlab.tasks.executors.ray.quiet_ray import quiet_ray, require_token
 
     if file := require_token(is_head="--head" in context.args):
         print(

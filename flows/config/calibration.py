@@ -6,9 +6,9 @@ from collections.abc import Sized
 from pathlib import Path
 
 from quorumlab.flows.config.table_files import cells_of_setting
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.model_interface.lengths import OPEN
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 
 

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import MAX_COMMAND
 from quorumlab.sim_core.methods.choice import narrator_of
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.experiment import MAX_COMMAND
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import without_logins

@@ -10,8 +10,8 @@ A calibration has no replicates: `calibrate.runs` is its size.
 
 from __future__ import annotations
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import REPLICATES
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.experiment import REPLICATES
 
 POOLED = 5
 """For a trial of a search, and for a sampled point that has seeds of its own."""

@@ -21,9 +21,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from quorumlab.flows.config.project_files import leaves
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.derived import (
     ABSENT,
     INTERPOLATIONS,
@@ -37,6 +36,7 @@ from quorumlab.sim_core.runs.derived import (
     sources_in,
 )
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 
 WITHOUT_EFFECT = {"workspace", "resources"}
 """Settings of a model that do not affect its results."""

@@ -14,16 +14,21 @@ from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.tables import scenarios_of
 from quorumlab.flows.config.values import load_values
 from quorumlab.flows.config.variables import decides_the_process
-from quorumlab.sim_core.analysis.designs import ends_of, listed_rows, make_design
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import NoDesign, OneAtATimeDesign, SampledDesign, TableDesign
-from quorumlab.sim_core.config.factors import Factor
-from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.derived import following
+from quorumlab.sim_core.runs.designs import ends_of, listed_rows, make_design
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.design import (
+    NoDesign,
+    OneAtATimeDesign,
+    SampledDesign,
+    TableDesign,
+)
+from quorumlab.sim_core.settings.factors import Factor
+from quorumlab.sim_core.settings.outcomes import SECTION as OUTCOMES
 
 MAX_LABEL = 40
 

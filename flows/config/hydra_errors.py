@@ -20,7 +20,7 @@ from quorumlab.flows.config.own_models import how_to_choose, registered_models
 from quorumlab.flows.config.project_files import files_read, leaves
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.model_interface.registry import experiment_config
 from quorumlab.sim_core.text.messages import did_you_mean, shortened, shown, similar_names
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 

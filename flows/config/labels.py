@@ -12,7 +12,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.slices import PART
 from quorumlab.sim_core.text.messages import expect_known
-from quorumlab.sim_core.user_models.intervention import APPLY_KEY
+from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY
 
 FIELD = re.compile(r"\{([^{}:]*)(?::\.(\d)f)?\}")
 PATTERN_KEY = "experiment.labels"

@@ -24,7 +24,8 @@ from quorumlab.flows.config.title_strings import SETTING as TITLE
 from quorumlab.flows.config.title_strings import is_literal_title
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.model_interface.registry import model_names
+from quorumlab.sim_core.model_process.programs import is_script, parts_of
 from quorumlab.sim_core.runs.formulas import (
     START,
     interpolations,
@@ -33,7 +34,6 @@ from quorumlab.sim_core.runs.formulas import (
 )
 from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import shown
-from quorumlab.sim_core.user_models.model_process.programs import is_script, parts_of
 
 STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
 SBATCH_KEYS = ("executor.sbatch", "executor.array_sbatch")

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from quorumlab.flows.config.overrides import choices_of
 from quorumlab.flows.config.search_path import CONF, files_of
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.model_registry import BUILT_IN, model_names
+from quorumlab.sim_core.model_interface.registry import BUILT_IN, model_names
+from quorumlab.sim_core.settings import ExperimentConfig
 
 
 def registered_models() -> list[str]:

@@ -30,16 +30,16 @@ from quorumlab.flows.config.overrides import for_hydra
 from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.sweeps import expand, key_of
 from quorumlab.flows.config.values import in_point
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import DesignConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import canonical_json
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.derived import is_within
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point, result_relevant
 from quorumlab.sim_core.runs.point_maker import changed_settings
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.design import DesignConfig
 
 
 class Scenario(NamedTuple):

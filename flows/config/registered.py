@@ -28,25 +28,25 @@ from quorumlab.flows.config.offered_intervention import without_offer
 from quorumlab.flows.config.own_models import own_studies, registered_models
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.values import read_values
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
-from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
-from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
+from quorumlab.sim_core.model_process.calling.intervention import assignments
+from quorumlab.sim_core.model_process.protocol import APPLY
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.messages import expect_known, shown
-from quorumlab.sim_core.user_models.intervention import SECTION, STEP
-from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
-from quorumlab.sim_core.user_models.model_process.protocol import APPLY
-from quorumlab.sim_core.user_models.pool import loaded_model_of
-from quorumlab.sim_core.user_models.settings import ExternalSettings
-from quorumlab.sim_core.user_models.signatures import names_of, paths
+from quorumlab.sim_core.user_models.parameters.signatures import names_of, paths
+from quorumlab.sim_core.user_models.process.pool import loaded_model_of
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
+from quorumlab.sim_core.user_models.settings.intervention import SECTION, STEP
 from quorumlab.sim_core.versions.store import version_of
 
 LOG = BothLoggers("quorumlab.experiment")

@@ -17,11 +17,11 @@ from quorumlab.flows.config.factor_checks import (
     is_group,
     refuse_unfit,
 )
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.factors import Range
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.points import PLACE
 from quorumlab.sim_core.runs.point_maker import drawn_ends
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.factors import Range
 
 MAX_COMBINATIONS = 200
 """Maximum number of combinations of config group options. Each combination is validated."""

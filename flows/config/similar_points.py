@@ -28,11 +28,11 @@ from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.hydra_config import unresolved
 from quorumlab.flows.config.values import load_values
 from quorumlab.flows.config.variables import OF_THE_PROCESS, decides_the_process
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.model_interface.registry import experiment_config
 from quorumlab.sim_core.runs.point_maker import with_given
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.settings import ExperimentConfig
 
 N_COMPARED = 16
 NUMBER = re.compile(r"\+*([\w.]+)=(-?(?:0|[1-9][0-9]*)(\.[0-9]+)?(e[-+]?[0-9]+)?)", re.ASCII)

@@ -26,9 +26,9 @@ from typing import Any
 
 from quorumlab.flows.config.overrides import choices_of, program_settings
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import loaded, model_names
+from quorumlab.sim_core.model_interface.registry import loaded, model_names
+from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.system.folders.project import project_folder
-from quorumlab.sim_core.user_models.model_process.programs import parts_of
 
 OPTION_PREFIX = "model/of/"
 """Followed by `study/NAME`, this is the name of the option that has the study's program."""

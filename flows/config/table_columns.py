@@ -9,13 +9,13 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.flows.config.project_files import leaves
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
-from quorumlab.sim_core.user_models.detection.seeds import SET_PER_REPLICATE
-from quorumlab.sim_core.user_models.seed_names import SEED_NAMES
+from quorumlab.sim_core.user_models.binding.seeds import SET_PER_REPLICATE
+from quorumlab.sim_core.user_models.settings.seed_names import SEED_NAMES
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.config.uncertainty import MAX_TABLE_ROWS
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.settings.uncertainty import MAX_TABLE_ROWS
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.read_table import read_table

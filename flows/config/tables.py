@@ -20,15 +20,15 @@ from quorumlab.flows.config.table_columns import (
 )
 from quorumlab.flows.config.table_files import cells_of_setting
 from quorumlab.flows.config.table_totals import without_totals
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import TableDesign
-from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
 from quorumlab.sim_core.runs.point_maker import KEEP
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.design import TableDesign
+from quorumlab.sim_core.settings.uncertainty import MAX_TABLE_CHARACTERS
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace

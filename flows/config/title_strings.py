@@ -15,8 +15,8 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
-from quorumlab.sim_core.config.figures import SECTION as FIGURES
-from quorumlab.sim_core.config.titles import SECTION as TITLES
+from quorumlab.sim_core.settings.figures import SECTION as FIGURES
+from quorumlab.sim_core.settings.titles import SECTION as TITLES
 
 SETTING = re.compile(rf'(\+*(?:{FIGURES}\.[^.=]+\.)?{TITLES}\.(?:"[^"]*"|[^="])+)=(.*)', re.DOTALL)
 """An override that sets one title: its key, which may have a quoted part such as `"rule=a"`, and its value."""

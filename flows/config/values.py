@@ -39,13 +39,19 @@ from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
 from quorumlab.flows.config.sweeps import expand, key_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
-from quorumlab.sim_core.model_registry import BUILT_IN, MODELS, load_model, loaded, model_names
+from quorumlab.sim_core.model_interface.registry import (
+    BUILT_IN,
+    MODELS,
+    load_model,
+    loaded,
+    model_names,
+)
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, Values, part_at
 from quorumlab.sim_core.runs.formulas import is_arithmetic
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened, shown
 from quorumlab.sim_core.text.yaml_limits import open_yaml
-from quorumlab.sim_core.user_models.intervention import APPLY_KEY, note_functions
+from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY, note_functions
 
 
 def load_values(

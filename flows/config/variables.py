@@ -11,13 +11,13 @@ from typing import Any
 from hydra.errors import ConfigCompositionException
 
 from quorumlab.flows.config.derived_values import texts_in
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.early_warnings import warn_early
-from quorumlab.sim_core.user_models.settings import ExternalExperiment
-from quorumlab.sim_core.user_models.variables import (
+from quorumlab.sim_core.user_models.settings.external import ExternalExperiment
+from quorumlab.sim_core.user_models.settings.variables import (
     ENV_COPY,
     ENV_SET,
     NUMBA_THREADS,

@@ -27,15 +27,15 @@ from quorumlab.flows.flow_run import FlowWork, attending, run_in_flow
 from quorumlab.flows.launch import Naming, prepare
 from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.slurm.submit import results_of, submit
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import ConfigurationError, PrefectUnseen, QuorumlabError, RunFailed
-from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import open_workspace
-from quorumlab.tasks.execution.open_executor import preferring_ray
+from quorumlab.tasks.executors.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart, with_name
 from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer

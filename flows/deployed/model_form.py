@@ -58,7 +58,7 @@ from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.text.messages import expect_known
-from quorumlab.sim_core.user_models.intervention import SECTION
+from quorumlab.sim_core.user_models.settings.intervention import SECTION
 
 TYPES: dict[str, Any] = {"bool": bool, "int": int, "float": float, "str": Word}
 Metrics = Annotated[

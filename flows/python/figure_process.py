@@ -30,22 +30,22 @@ from quorumlab.flows.python.figure_calls import called
 from quorumlab.flows.python.load_results import load
 from quorumlab.flows.python.results import Results
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.findings.charts.source_data import csv_of, csv_of_frames
-from quorumlab.sim_core.findings.figures.captions import caption_of
-from quorumlab.sim_core.findings.plotting.files import contents_of, noting_warnings
-from quorumlab.sim_core.findings.plotting.read_marks import own_marks, tables_in
-from quorumlab.sim_core.findings.plotting.style import paper_style
+from quorumlab.sim_core.figures.charts.source_data import csv_of, csv_of_frames
+from quorumlab.sim_core.figures.plotting.files import contents_of, noting_warnings
+from quorumlab.sim_core.figures.plotting.read_marks import own_marks, tables_in
+from quorumlab.sim_core.figures.plotting.style import paper_style
+from quorumlab.sim_core.figures.tables.captions import caption_of
+from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.report.figure_functions import Drawn, Request
 
 SLOW_LIBRARIES = ("seaborn", "altair")
 NEEDED_LATER = (
     *("matplotlib.pyplot", "pyarrow.parquet", "scipy.stats"),
-    "quorumlab.sim_core.analysis.plain_tables",
-    "quorumlab.sim_core.analysis.stored_outcomes",
-    "quorumlab.sim_core.findings.figures.tabulate",
+    "quorumlab.sim_core.results.plain_tables",
+    "quorumlab.sim_core.results.stored_outcomes",
+    "quorumlab.sim_core.figures.tables.tabulate",
     "quorumlab.sim_core.user_models.model",
 )
 """What loading and drawing results would import on first use. That takes longer than the drawing."""
@@ -98,7 +98,7 @@ def _drawn(function: str, results: Results, request: Request, title: str) -> Dra
 
 def _of_picture(picture: Any, title: str) -> Drawn:
     if not isinstance(picture, Figure):
-        from quorumlab.sim_core.findings.charts.theme import render_chart  # slow
+        from quorumlab.sim_core.figures.charts.theme import render_chart  # slow
 
         rendered = render_chart("", picture)
         contents = {suffix: rendered.content(suffix, title) for suffix in (".svg", ".png", ".pdf")}

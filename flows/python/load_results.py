@@ -12,12 +12,8 @@ from typing import TYPE_CHECKING
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.python.results import Results
 from quorumlab.flows.terminal.experiments import swept_in
-from quorumlab.sim_core.analysis.frames import runs_frame
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.series import expect_named
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
@@ -25,7 +21,11 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.conclusion import findings_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.frames import runs_frame
+from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.series import expect_named
 from quorumlab.sim_core.runs.slices import NO_SLICES, Where, conditions_of
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.report.origin import source_of
 
@@ -100,7 +100,7 @@ def load(
     """
     import pandas as pd
 
-    from quorumlab.sim_core.analysis.plain_tables import steps_with_plain_names  # imports pandas
+    from quorumlab.sim_core.results.plain_tables import steps_with_plain_names  # imports pandas
 
     with opened(chosen_workspace(workspace)) as (opened_workspace, ledger):
         name = experiment_called(ledger, name)

@@ -28,13 +28,13 @@ from quorumlab.flows.python.notebook.ways import way_to_the_runs
 from quorumlab.flows.python.plain_intervention import InterventionArgument
 from quorumlab.flows.python.plain_parameters import Parameters
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.model_interface.registry import model_names
+from quorumlab.sim_core.model_process.calling.arguments import parameters_of
+from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.sim_core.user_models.model_process.calling.arguments import parameters_of
-from quorumlab.sim_core.user_models.model_process.programs import parts_of
-from quorumlab.sim_core.user_models.parameters import LITERAL
-from quorumlab.sim_core.user_models.settings import ExternalExperiment
+from quorumlab.sim_core.user_models.parameters.given import LITERAL
+from quorumlab.sim_core.user_models.settings.external import ExternalExperiment
 
 SWEEP_FLAGS = ("-m", "--multirun")
 KEYS = {

@@ -12,7 +12,7 @@ from quorumlab.flows.python.notebook.cells import Cells
 from quorumlab.flows.python.plain_parameters import is_json, labels_of, values_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION
+from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY, SECTION
 
 
 class InterventionArgument:

@@ -38,10 +38,10 @@ import numpy as np
 from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.sweeps import MAX_COMBINATIONS
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_process.nested import REPLACE
 from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.text.messages import listed, shortened
-from quorumlab.sim_core.user_models.model_process.nested import REPLACE
 
 SEEDS = ("seed", "rng")
 SAME_SEEDS = (

@@ -13,17 +13,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from warnings import warn
 
-from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_study import figures_of, source_of, unused_titles, within
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.charts.sections import altair_of
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_study import figures_of, source_of, unused_titles, within
+from quorumlab.sim_core.figures.charts.sections import altair_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     import altair as alt
     from matplotlib.figure import Figure as MatplotlibFigure
 
-    from quorumlab.sim_core.findings.figures.table import FigureTable
+    from quorumlab.sim_core.figures.tables.table import FigureTable
 
 MERGED = ("where", "titles")
 """The arguments of `figure` that add to the fields of a study's figure, and do not replace them."""
@@ -91,9 +91,9 @@ class ResultCharts:
         from matplotlib.figure import Figure as MatplotlibFigure
 
         from quorumlab.flows.python.figure_calls import called
-        from quorumlab.sim_core.findings.plotting.assembly import for_notebooks
-        from quorumlab.sim_core.findings.plotting.files import embed_fonts
-        from quorumlab.sim_core.findings.plotting.style import paper_style
+        from quorumlab.sim_core.figures.plotting.assembly import for_notebooks
+        from quorumlab.sim_core.figures.plotting.files import embed_fonts
+        from quorumlab.sim_core.figures.plotting.style import paper_style
 
         with paper_style(self._project, keeps_changes=True):
             picture, _ = called(self.config.figure_functions[name], self._project, self)
@@ -109,7 +109,7 @@ class ResultCharts:
         start_matplotlib()
         import numpy as np
 
-        from quorumlab.sim_core.findings.plotting.assembly import figure_of
+        from quorumlab.sim_core.figures.plotting.assembly import figure_of
 
         figures = self.config.named_figures
         described = figures_of(self.config)
@@ -136,13 +136,13 @@ class ResultCharts:
 
     def _drawn(self, figure: Figure) -> alt.TopLevelMixin:
         """Return the chart that a figure describes."""
-        from quorumlab.sim_core.findings.charts.of_table import chart_of
+        from quorumlab.sim_core.figures.charts.of_table import chart_of
 
         return chart_of(self._tables(figure)).chart
 
     def _tables(self, figure: Figure) -> list[FigureTable]:
         """Return the tables of a description. It may show points that the `where` of `load` has left out."""
-        from quorumlab.sim_core.findings.figures.tabulate import tables_of
+        from quorumlab.sim_core.figures.tables.tabulate import tables_of
 
         findings = self._conclude()
         history = self._history
@@ -166,9 +166,9 @@ class ResultCharts:
 
     def _chart_of(self, metric: str) -> alt.TopLevelMixin:
         """Chart a metric against the factors, or at each point if there are no factors."""
-        from quorumlab.sim_core.findings.charts.points import intervals
-        from quorumlab.sim_core.findings.charts.theme import Colours
-        from quorumlab.sim_core.findings.figures.source import Source
+        from quorumlab.sim_core.figures.charts.points import intervals
+        from quorumlab.sim_core.figures.charts.theme import Colours
+        from quorumlab.sim_core.figures.tables.source import Source
 
         views = self._conclude().views
         if views is not None:
@@ -190,7 +190,7 @@ class ResultCharts:
 
         The experiment saves only a few of these charts as files, and its findings determine which.
         """
-        from quorumlab.sim_core.findings.charts.factors import named_chart
+        from quorumlab.sim_core.figures.charts.factors import named_chart
 
         kind, _, metric = name.partition("_")
         views = self._conclude().views
@@ -202,7 +202,7 @@ class ResultCharts:
 
     def _repr_html_(self) -> str:
         """Return the answer, its chart, the warnings and the main table as HTML."""
-        from quorumlab.sim_core.findings.charts.theme import render_chart
+        from quorumlab.sim_core.figures.charts.theme import render_chart
         from quorumlab.tasks.report.study_figures import as_image, draw_tables
 
         # Displaying results must not run the code of their study, so functions are left out.

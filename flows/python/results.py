@@ -9,28 +9,28 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.flows.python.result_charts import ResultCharts
 from quorumlab.flows.python.run_data import RunData
-from quorumlab.sim_core.analysis.bands import LEVELS
-from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import FIELDS
-from quorumlab.sim_core.analysis.comparison.sweeps.sentences import on_effect
-from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
-from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
-from quorumlab.sim_core.analysis.survivors import on_lost_runs, runs_of_whole_points
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import ComparisonConfig
-from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.inference.bands import LEVELS
+from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.sweeps.effect import FIELDS
+from quorumlab.sim_core.inference.sweeps.sentences import on_effect
+from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.choice import for_reading, method_of, questions_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.series import expect_named, stored_series, with_expressions
+from quorumlab.sim_core.results.survivors import on_lost_runs, runs_of_whole_points
 from quorumlab.sim_core.runs.slices import Where, conditions_of
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.design import ComparisonConfig
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.figures import Figure
+from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 if TYPE_CHECKING:
@@ -108,7 +108,7 @@ class Results(RunData, ResultCharts):
             >>> load("tills").means.sort_values("wait")["tills"].tolist()
             [3, 2, 1]
         """
-        from quorumlab.sim_core.analysis.plain_tables import means_frame
+        from quorumlab.sim_core.results.plain_tables import means_frame
 
         has_answer = method_of(for_reading(self.config)).traits.is_sample
         return means_frame(self._results, self._conclude().outcomes if has_answer else None)
@@ -383,7 +383,7 @@ class Results(RunData, ResultCharts):
             )
         assert not isinstance(baseline, Results)
         if group is not None:
-            from quorumlab.sim_core.analysis.table_metrics import TableMetrics
+            from quorumlab.sim_core.results.table_metrics import TableMetrics
 
             tables = TableMetrics(self.folder.parents[1], self._results.records)
             metrics = tables.by_group(metrics, group)
@@ -545,7 +545,7 @@ class Results(RunData, ResultCharts):
         """
         import pandas as pd
 
-        from quorumlab.sim_core.analysis.stored_bands import read_bands
+        from quorumlab.sim_core.inference.stored_bands import read_bands
 
         settings = self.config.comparison
         labels = self._results.labels

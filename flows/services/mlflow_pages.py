@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlsplit
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.additions import PARENT
 from quorumlab.tasks.mlflow.client import tracking_address

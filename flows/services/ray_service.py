@@ -31,9 +31,9 @@ from quorumlab.sim_core.system.machine.operating_system import (
     usable_processors,
 )
 from quorumlab.sim_core.system.machine.pipes import Connection
-from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head
-from quorumlab.tasks.execution.ray_calls import first_line, job_named
-from quorumlab.tasks.execution.shared_ray import RAY_LOGIN_FILE, SharedRay
+from quorumlab.tasks.executors.ray.calls import first_line, job_named
+from quorumlab.tasks.executors.ray.quiet_ray import folder_for_sockets, start_head
+from quorumlab.tasks.executors.ray.shared_ray import RAY_LOGIN_FILE, SharedRay
 from quorumlab.tasks.service_processes import HOST, STOP_SECONDS, write_secret
 
 DEFAULTS = {

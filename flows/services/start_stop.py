@@ -39,8 +39,8 @@ from quorumlab.flows.environment import expect_usable_by_prefect, prepare_enviro
 from quorumlab.flows.services.login_gate import VARIABLE
 from quorumlab.flows.services.prefect_database import DATABASE_URL, prepare_database
 from quorumlab.flows.services.prefect_server import access_settings
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
@@ -48,7 +48,7 @@ from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.processes import DETACHED
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.execution.shared_ray import (
+from quorumlab.tasks.executors.ray.shared_ray import (
     RAY_LOGIN_FILE,
     RAY_RECORD,
     SharedRay,

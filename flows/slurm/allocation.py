@@ -23,8 +23,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.settings import ExecutorConfig
 
 READY = "the head is ready"
 FAILED = "the head has failed"

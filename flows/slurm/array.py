@@ -39,10 +39,10 @@ from quorumlab.flows.slurm.options import (
     value_of,
     words_of,
 )
-from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 
 ONLY_FOR_THE_DRIVER = ("begin", "chdir", "dependency", "error", "hold", "output", "wait")

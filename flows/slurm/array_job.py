@@ -34,7 +34,7 @@ from quorumlab.flows.slurm.jobs import Job
 from quorumlab.flows.slurm.node import Node
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
-from quorumlab.tasks.execution.ray_nodes import TEMPORARY
+from quorumlab.tasks.executors.ray.nodes import TEMPORARY
 
 POLL_SECONDS = 2.0
 IDLE_SECONDS = 10.0

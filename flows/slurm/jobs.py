@@ -30,11 +30,11 @@ import msgspec
 
 from quorumlab.flows.job_choice import JOBS
 from quorumlab.flows.slurm import client
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
-from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.model_interface.registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import write_whole
 
 

@@ -36,13 +36,13 @@ from quorumlab.flows.slurm.options import (
     words_of,
 )
 from quorumlab.flows.slurm.status import about_the_end, describe
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.planner import POINT_MB, RUN_MB
 from quorumlab.sim_core.model_interface.capabilities import Preparation
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import lock_for_this_host, waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import open_workspace

@@ -21,6 +21,6 @@ experiment.
 
 `profile.py` and `profile_files.py` produce a profile. `watch.py` times the model of a scheduled
 experiment, within a time budget (`budget.py`). The measurement code itself is in
-`sim_core/user_models/measuring`. Two subpackages have other purposes: `estimates/` implements
+`sim_core/user_models/timing`. Two subpackages have other purposes: `estimates/` implements
 `run --dry-run`, and `benchmarks/` measures quorumlab.
 """

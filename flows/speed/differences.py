@@ -12,9 +12,9 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.settings import name_of
-from quorumlab.sim_core.user_models.variables import ENV_SET
+from quorumlab.sim_core.user_models.settings.external import name_of
+from quorumlab.sim_core.user_models.settings.variables import ENV_SET
+from quorumlab.sim_core.user_models.timing.subject import Subject
 from quorumlab.sim_core.versions.mentions import words_in
 from quorumlab.sim_core.versions.version import Version, file_differences
 

@@ -9,15 +9,15 @@ from statistics import median
 from quorumlab.flows.speed.remarks import on_warm_up
 from quorumlab.flows.speed.turns import Show, take_turns
 from quorumlab.flows.speed.words import bytes_in_words, percent, seconds_in_words
-from quorumlab.sim_core.user_models.measuring.memory_profile import (
+from quorumlab.sim_core.user_models.timing.findings import stacks
+from quorumlab.sim_core.user_models.timing.findings.stacks import Share
+from quorumlab.sim_core.user_models.timing.findings.timings import Timing, Turns
+from quorumlab.sim_core.user_models.timing.memory_profile import (
     MemoryProfile,
 )
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.measuring.time_profile import TimeProfile, profile_time
-from quorumlab.sim_core.user_models.measuring.timers import Timer, time_functions
-from quorumlab.sim_core.user_models.speed import stacks
-from quorumlab.sim_core.user_models.speed.stacks import Share
-from quorumlab.sim_core.user_models.speed.timings import Timing, Turns
+from quorumlab.sim_core.user_models.timing.subject import Subject
+from quorumlab.sim_core.user_models.timing.time_profile import TimeProfile, profile_time
+from quorumlab.sim_core.user_models.timing.timers import Timer, time_functions
 
 SAMPLES = 3
 """The number of runs that are timed without a profiler."""

@@ -17,9 +17,13 @@ from rich.table import Table
 from quorumlab.flows.speed.profile import Profile, Section
 from quorumlab.flows.speed.words import bytes_in_words, percent
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.user_models.speed import stacks
-from quorumlab.sim_core.user_models.speed.flame_graph import FLAME_GRAPH, by_function, flame_graph
-from quorumlab.sim_core.user_models.speed.stacks import Share
+from quorumlab.sim_core.user_models.timing.findings import stacks
+from quorumlab.sim_core.user_models.timing.findings.flame_graph import (
+    FLAME_GRAPH,
+    by_function,
+    flame_graph,
+)
+from quorumlab.sim_core.user_models.timing.findings.stacks import Share
 
 TEMPLATE = Path(__file__).with_name("profile.html.jinja")
 SHOWN_TYPES = 10

@@ -7,8 +7,8 @@ from statistics import median
 
 from quorumlab.flows.speed.words import seconds_in_words
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.speed.timings import Timing
+from quorumlab.sim_core.user_models.timing.findings.timings import Timing
+from quorumlab.sim_core.user_models.timing.subject import Subject
 
 NOTABLE = 0.3
 """A note is shown if the warm-up takes more than this fraction of a process's first run."""

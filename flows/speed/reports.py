@@ -12,9 +12,9 @@ from typing import Any
 from quorumlab.flows.speed.benchmarks.measuring import new_report, statistics
 from quorumlab.flows.speed.benchmarks.samples import Reading
 from quorumlab.flows.speed.versions import Speed
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.settings import name_of
-from quorumlab.sim_core.user_models.speed.timings import Timing
+from quorumlab.sim_core.user_models.settings.external import name_of
+from quorumlab.sim_core.user_models.timing.findings.timings import Timing
+from quorumlab.sim_core.user_models.timing.subject import Subject
 
 Row = dict[str, Any]
 

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.flows.config.overrides import quoted
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -21,15 +20,16 @@ from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
-from quorumlab.sim_core.user_models.earlier import Commit, Earlier, Stored, composing_with
-from quorumlab.sim_core.user_models.frozen import moved_program
-from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.model import EXTERNAL
-from quorumlab.sim_core.user_models.pool import loaded_model_of, take_loaded_model
-from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.pool import loaded_model_of, take_loaded_model
+from quorumlab.sim_core.user_models.reuse.earlier import Commit, Earlier, Stored, composing_with
+from quorumlab.sim_core.user_models.reuse.frozen import moved_program
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.timing.subject import Subject
 from quorumlab.sim_core.versions.git import commit_named, why_unreadable
 
 Composed = tuple[ExperimentConfig, list[Point]]

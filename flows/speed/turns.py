@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.speed.timings import Turns
+from quorumlab.sim_core.user_models.timing.findings.timings import Turns
+from quorumlab.sim_core.user_models.timing.subject import Subject
 
 Show = Callable[[str], object]
 """A callback that shows a progress message to the user."""

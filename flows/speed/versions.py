@@ -27,13 +27,13 @@ from dataclasses import dataclass, field
 
 from quorumlab.flows.speed.budget import OutOfTime
 from quorumlab.flows.speed.turns import Show, take_turns
-from quorumlab.sim_core.analysis.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
+from quorumlab.sim_core.inference.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.speed.same_results import Mismatch, mismatches
-from quorumlab.sim_core.user_models.speed.timings import Turns
+from quorumlab.sim_core.user_models.timing.findings.same_results import Mismatch, mismatches
+from quorumlab.sim_core.user_models.timing.findings.timings import Turns
+from quorumlab.sim_core.user_models.timing.subject import Subject
 
 MIN_PAIRS = 6
 USUAL_PAIRS = 10

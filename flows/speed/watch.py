@@ -34,20 +34,20 @@ from quorumlab.flows.speed.profile_files import profile_files
 from quorumlab.flows.speed.reports import Row, comparison_row, model_report
 from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
 from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.speed_change import ALPHA, Verdict
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, UserError
+from quorumlab.sim_core.inference.speed_change import ALPHA, Verdict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed, shortened
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.speed.flame_graph import FLAME_GRAPH
+from quorumlab.sim_core.user_models.timing.findings.flame_graph import FLAME_GRAPH
+from quorumlab.sim_core.user_models.timing.subject import Subject
 from quorumlab.sim_core.versions.sharing import shared_paths
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.version import Version

@@ -1,6 +1,6 @@
 """The terminal output of commands.
 
-These modules decide the layout. The content comes from `sim_core/findings`.
+These modules decide the layout. The content comes from `sim_core/answers`.
 
 During `quorumlab run`, the stages report to the class `Terminal` in `progress.py`. It shows
 progress bars, or prints plain lines if the output is a file. At the end, the `Terminal` prints the

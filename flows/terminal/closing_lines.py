@@ -13,15 +13,15 @@ from rich.markup import escape
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
-from quorumlab.sim_core.analysis.records import metric_names, settings_by_label
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
-from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.results.records import metric_names, settings_by_label
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
 from quorumlab.sim_core.runs.slices import factor_names, full_name
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression, parse_threshold
+from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins

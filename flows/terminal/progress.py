@@ -43,8 +43,8 @@ from quorumlab.flows.terminal.findings import (
     show_warning,
 )
 from quorumlab.flows.terminal.tables import at_a_glance
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PointRuns

@@ -9,7 +9,7 @@ from rich.console import Console, Group
 from rich.table import Table
 from rich.text import Text
 
-from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.text.escaping import for_terminal
 
 MAX_COLUMNS = 20

@@ -26,8 +26,8 @@ from sqlalchemy import Connection, delete, select, tuple_
 
 from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.tables import CHECKPOINTS, LINK_TABLES, RUNS
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
-from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import Stored
 from quorumlab.sim_core.runs.run_row import WITH_RESULT
 

@@ -39,7 +39,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.ledger.attempts import Attempt, Result
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
@@ -47,6 +46,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings.ledger import DETAILS
 
 
 def with_result(spec: RunSpec, attempts: Sequence[Attempt]) -> Attempt | None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 
-from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.ledger.expectations import RUN, rules_of
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -24,6 +23,7 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.settings.ledger import DETAILS
 
 ALL_ENTRIES = "all entries"
 

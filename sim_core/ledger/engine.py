@@ -24,8 +24,6 @@ from sqlalchemy import URL, Connection, Engine, NullPool, create_engine, event
 from sqlalchemy.engine import ExceptionContext, make_url
 from sqlalchemy.exc import DatabaseError
 
-from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
-from quorumlab.sim_core.config.ledger import checked_url
 from quorumlab.sim_core.errors import (
     ConfigurationError,
     LedgerUnreachable,
@@ -46,6 +44,8 @@ from quorumlab.sim_core.ledger.sqlite_files import (
 )
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
 from quorumlab.sim_core.ledger.tables import HEAD
+from quorumlab.sim_core.settings import LedgerConfig, PostgresLedger, SqliteLedger
+from quorumlab.sim_core.settings.ledger import checked_url
 from quorumlab.sim_core.system.extras import expect_installed
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.log import BothLoggers

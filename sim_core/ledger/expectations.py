@@ -16,12 +16,12 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.rules import CHAIN, Query, Rules
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY
+from quorumlab.sim_core.settings.ledger import DETAILS
 
 Kept = Callable[[str], frozenset[str]]
 """Maps `ledger.detail` to the entry kinds that are stored."""

@@ -6,9 +6,9 @@ import json
 
 from pydantic import ValidationError
 
-from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
+from quorumlab.sim_core.settings import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.messages import describe_validation
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.errors import CheckpointMismatch
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.signatures import verified

@@ -13,21 +13,21 @@ from typing import Annotated, Any
 import msgspec
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, PluginError
 from quorumlab.sim_core.ledger.earlier.labels import todays_label
 from quorumlab.sim_core.ledger.earlier.settings import FIRST_MODEL, upgrade_settings
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.metrics.meanings import from_json
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import ABSENT, experiment_config, stored_model
+from quorumlab.sim_core.model_interface.registry import ABSENT, experiment_config, stored_model
 from quorumlab.sim_core.runs.plan import Label, Point
 from quorumlab.sim_core.runs.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.schema import Name
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.ledger import DETAILS
+from quorumlab.sim_core.settings.metrics.meanings import from_json
 from quorumlab.sim_core.text.messages import shortened, shown
 
 ADVICE = "Another program or quorumlab version may have written it: restore a copy of the ledger, or choose another workspace"

@@ -31,7 +31,7 @@ from sqlalchemy.schema import CreateIndex, CreateTable
 from sqlmodel import Field, SQLModel
 
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
-from quorumlab.sim_core.model_registry import entry_kinds
+from quorumlab.sim_core.model_interface.registry import entry_kinds
 
 
 class LedgerModel(SQLModel, registry=registry()):

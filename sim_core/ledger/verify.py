@@ -29,7 +29,6 @@ from typing import Any
 
 from sqlalchemy import Connection, select
 
-from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.experiments import LINKS, among
 from quorumlab.sim_core.ledger.row_checks import model_of
@@ -44,6 +43,7 @@ from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY, series_digests
+from quorumlab.sim_core.settings.ledger import DETAILS
 from quorumlab.sim_core.text.messages import shown
 
 Columns = Mapping[str, Any]

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.kind import Kind
@@ -16,6 +15,7 @@ from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.methods.sweep.kind import SWEEP
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.settings import ExperimentConfig
 
 
 def method_of(config: ExperimentConfig) -> Method:

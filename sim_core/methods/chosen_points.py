@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.base import STEPS
 from quorumlab.sim_core.methods.continuation import Continuation
@@ -18,6 +17,7 @@ from quorumlab.sim_core.methods.history import stored_round
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.settings import ExperimentConfig
 
 
 class ChosenPointsPlanner(Planner):

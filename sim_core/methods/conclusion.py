@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
-from quorumlab.sim_core.analysis.run_warnings import last_value_doubts
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_study import with_figures
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_study import with_figures
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.results import ExperimentResults, collect_results
+from quorumlab.sim_core.results.run_warnings import last_value_doubts
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.doubts import UNFINISHED, Doubt
 

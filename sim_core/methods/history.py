@@ -8,11 +8,11 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
-from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.results import ExperimentResults, collect_results
+from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow, State

@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_points import compared
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_points import compared
-from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.records import RunRecord
 
 
 class Questions:
@@ -60,7 +60,7 @@ class Questions:
                 "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
             )
         question = replace(question, metrics=tuple(metrics) or question.metrics)
-        from quorumlab.sim_core.findings.of_inputs import findings_of_inputs
+        from quorumlab.sim_core.answers.of_inputs import findings_of_inputs
 
         return findings_of_inputs(compare(so_far.records, so_far.labels, question))
 

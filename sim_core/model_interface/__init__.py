@@ -6,7 +6,7 @@ resuming and comparisons without code of its own for them.
 
 A user's function, Mesa class or script does not implement this interface. One `Model` runs all of
 those (`user_models/model.py`). The other implementations are the built-in model
-(`built_in/adapter/model.py`) and plug-ins. `sim_core/model_registry.py` finds them by name.
+(`built_in/adapter/model.py`) and plug-ins. `sim_core/model_interface/registry.py` finds them by name.
 
 Terms
 -----

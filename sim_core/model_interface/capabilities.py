@@ -38,11 +38,11 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol, Self
 
-from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind, digest_records
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.simulation import Arrays, Metrics, Replicate
+from quorumlab.sim_core.settings.metrics.meanings import Metric
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager

@@ -19,10 +19,8 @@ class Details(TypedDict, total=False):
     changed: list[str]  # the attributes that its intervention gave another value, or "apply"
     source: str  # where the metrics were found
     units: dict[str, str]
-    categories: dict[
-        str, str
-    ]  # the strings and enums that it ended with; see `analysis.categories`
-    states: dict[str, list[str]]  # of each counted variable of agents; see `analysis.state_counts`
+    categories: dict[str, str]  # the strings and enums that it ended with; see `results.categories`
+    states: dict[str, list[str]]  # of each counted variable of agents; see `results.state_counts`
     counters: dict[str, Any]  # the dictionaries whose missing keys are zeros; see there too
     infinite: dict[str, int]  # the sign of each infinite metric, which JSON cannot hold
     last_collected: dict[str, float]  # as last collected, if the metrics were read steps later

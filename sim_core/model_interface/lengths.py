@@ -8,7 +8,7 @@ the run has ended. Such an *open run* has the horizon `OPEN`:
 - The steps from `length` to `OPEN` are neither stored nor hashed (`stored_steps`), so they cost nothing.
 - `OPEN` is no number of steps that anybody has asked for, so no output shows it or computes with it.
 
-`user_models/run_length.py` decides which runs are open, and what keeps them from going on for ever.
+`user_models/settings/run_length.py` decides which runs are open, and what keeps them from going on for ever.
 """
 
 from __future__ import annotations

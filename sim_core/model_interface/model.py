@@ -23,13 +23,13 @@ from functools import cache
 from importlib.metadata import entry_points, version
 from typing import Any, ClassVar, NamedTuple
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import experiment_with
 from quorumlab.sim_core.errors import PluginError
 from quorumlab.sim_core.hashing import code_hash, content_hash, library_versions, package_folder
-from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Replicate, Simulation
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.experiment import experiment_with
+from quorumlab.sim_core.settings.metrics.meanings import Metric
 
 ENTRY_POINTS = "quorumlab.models"
 """The entry point group in which packages declare their models."""

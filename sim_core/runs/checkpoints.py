@@ -30,7 +30,7 @@ The life cycle of a checkpoint:
    checkpoint, and finally starts at step 0 (`tasks/execution/simulate_batch.py`). A bad checkpoint
    thus costs time, but no result is lost. The same holds if a user's class cannot be restored from
    an intact file. But if a user's program fails on the state that it has saved, the run fails with
-   `ModelFailed` (`user_models/run.py`).
+   `ModelFailed` (`user_models/running/run.py`).
 
 A file is named after its first run, that run's step, and the epoch of its claim
 (`ledger/claims.py`), as in `KEY-00000050-3.ckpt`. So a command that has lost a run cannot overwrite
@@ -83,7 +83,7 @@ MAX_COMPRESSED = 1 << 30
 
 It limits the memory that a small file can request. A larger checkpoint is stored uncompressed. The
 state of a user's model has a separate limit, which is also 1 GiB: `MAX_BYTES` in
-`user_models/model_process/checkpoints/state_file.py`.
+`model_process/checkpoints/state_file.py`.
 """
 HEADERS = 1 << 14
 """The maximum size of a checkpoint without its arrays, in bytes."""

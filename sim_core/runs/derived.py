@@ -16,7 +16,6 @@ from functools import lru_cache
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.metrics.arithmetic import FormulaError
 from quorumlab.sim_core.runs.formulas import (
     START,
     calculated,
@@ -25,6 +24,7 @@ from quorumlab.sim_core.runs.formulas import (
     with_interpolations,
 )
 from quorumlab.sim_core.schema import copied
+from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError
 
 Values = dict[str, Any]
 INTERPOLATIONS = "interpolations"

@@ -13,13 +13,13 @@ from typing import Any, TypeVar
 import numpy as np
 from pydantic import JsonValue
 
-from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.config.factors import values_at
-from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.warm_ups import APPLY, CHANGE_STEP, INTERVENTION
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
 from quorumlab.sim_core.schema import ModelSettings, copied
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.factors import values_at
+from quorumlab.sim_core.settings.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
 
 Drawn = Mapping[str, Any]

@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.metrics.arithmetic import (
+from quorumlab.sim_core.settings.metrics.arithmetic import (
     FUNCTIONS,
     FormulaError,
     Number,

@@ -22,7 +22,7 @@ To resume from it:
 1. The driver hashes the whole file and verifies the signature, but keeps no part.
 2. The worker gets a `LargeCheckpoint`: the ordinary bytes, with `parts` that it can iterate over.
    On the driver's host they are read from the file (`StoredParts`). A node of a cluster gets them
-   through `tasks/execution/ray_relay.py`.
+   through `tasks/executors/ray/relay.py`.
 3. The worker writes the plain file again (`expand`), and the model's process loads it. The parts
    are hashed once more while they are read, because the file could have changed since its signature
    was verified.

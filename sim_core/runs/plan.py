@@ -9,7 +9,7 @@ A *run key* is the SHA-256 of this canonical JSON:
 
 The model defines its `identity` and its `version`. The identity has the settings that affect
 results. For a user's model, it includes the parameters and a code hash of the model's files and
-libraries, which `user_models/reuse.py` chooses. For a run with uncertain inputs, `config` also has
+libraries, which `user_models/reuse/code_hash.py` chooses. For a run with uncertain inputs, `config` also has
 the draw.
 
 The key leaves out everything that cannot change a result: the experiment's name, the point's label,
@@ -36,8 +36,6 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, Field
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import canonical_json, content_hash
 from quorumlab.sim_core.model_interface.capabilities import (
@@ -45,14 +43,16 @@ from quorumlab.sim_core.model_interface.capabilities import (
     PointNames,
     Sizing,
 )
+from quorumlab.sim_core.model_interface.registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
-from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns, Replicates
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.slices import NO_SLICES, selected, settings_of_point
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 MAX_LABEL = 100

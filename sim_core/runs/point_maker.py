@@ -18,13 +18,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.factors import values_at
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import OwnLength
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.factors import values_at
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.runs.plan import Point

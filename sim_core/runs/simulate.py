@@ -32,13 +32,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from quorumlab.sim_core.config.experiment import ProfileKind
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
 from quorumlab.sim_core.model_interface.capabilities import Branching, OwnEntries
 from quorumlab.sim_core.model_interface.entries import Entries
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words, stored_steps
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.outputs import FilePlace, Outputs
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.model_interface.simulation import (
     ExecutionOptions,
     Metrics,
@@ -47,13 +47,13 @@ from quorumlab.sim_core.model_interface.simulation import (
     Replicate,
     Simulation,
 )
-from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, decode, encode
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn, with_draw
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.series import encode_values, storable_results, storable_series
 from quorumlab.sim_core.runs.series_chain import Span, series_blocks
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.settings.experiment import ProfileKind
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.operating_system import peak_rss_mb, resident_mb
 

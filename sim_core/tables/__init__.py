@@ -35,7 +35,7 @@ From cells to runs (`runs.results_of_table`)
    nor the tool has named the points. `keys` and `empty_settings` then deal with empty cells there.
 6. `reading` decides what one run is.
 7. `steps` reduces the rows of each run to one value for each metric.
-8. `runs` makes the records that `analysis` compares, and warns of likely typing errors.
+8. `runs` makes the records that `inference` compares, and warns of likely typing errors.
 
 For example, a table has the columns `policy`, `seed`, `step` and `queue`, and 600 rows. The names
 say that `seed` pairs the runs and that `step` counts steps. `policy` has two texts that repeat, so

@@ -15,7 +15,7 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from quorumlab.sim_core.metrics.names import RESOURCES
+from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.tables.cells import folded
 
 SEEDS = r"(.*[_.])?seed|replicate|random_state|rng(_?run)?|seedset"

@@ -10,8 +10,7 @@ from decimal import Decimal
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.text.messages import shown
-from quorumlab.sim_core.user_models.model_process.reading.cell_rules import (
+from quorumlab.sim_core.model_process.reading.cell_rules import (
     STATISTIC,
     TOTAL,
     UNGROUPED,
@@ -22,6 +21,7 @@ from quorumlab.sim_core.user_models.model_process.reading.cell_rules import (
     is_summary,
     plain_number,
 )
+from quorumlab.sim_core.text.messages import shown
 
 # The other readers of tables take these from here.
 __all__ = ["STATISTIC", "TOTAL", "UNGROUPED", "decimal_signs", "is_summary"]

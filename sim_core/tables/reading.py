@@ -30,7 +30,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.metrics.expressions import parse_expression
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.layouts import named

@@ -13,13 +13,17 @@ from statistics import median
 
 import pandas as pd
 
-from quorumlab.sim_core.analysis.outcomes import with_outcomes
-from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, parse_threshold
-from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
-from quorumlab.sim_core.metrics.names import PREFIX as NAMED_TWICE
 from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.results.outcomes import with_outcomes
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.settings.metrics.expressions import (
+    LENGTH,
+    parse_expression,
+    parse_threshold,
+)
+from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric
+from quorumlab.sim_core.settings.metrics.names import PREFIX as NAMED_TWICE
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.cells import PREFIX, Cells

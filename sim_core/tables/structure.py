@@ -30,7 +30,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.analysis.events import Values, scale_of
+from quorumlab.sim_core.results.events import Values, scale_of
 from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.layouts import named
 from quorumlab.sim_core.tables.numbers import number_in

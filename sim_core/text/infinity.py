@@ -4,7 +4,7 @@ JSON has no word for it. Python's encoder writes `Infinity`, which SQLite, Postg
 msgspec writes `null`, which would turn the setting into None without a word. But `1e999` is a valid JSON
 number that is too large for a float, so those readers and Python's take it for infinity.
 
-`valid_json` in `user_models/model_process/protocol.py` does the same with Python's encoder. Results have
+`valid_json` in `model_process/protocol.py` does the same with Python's encoder. Results have
 other rules, see `runs/series.py`.
 """
 

@@ -17,7 +17,7 @@ Terms
 
 Two halves, and their processes
 -------------------------------
-The folder `model_process/` runs in the user's Python, and needs only its standard library. All else
+The package `sim_core/model_process` runs in the user's Python, and needs only its standard library. All else
 here runs in quorumlab's Python. So the model's dependencies cannot conflict with ours, and a crash
 affects one run. The halves exchange lines of JSON, which `model_process/messages.py` defines.
 
@@ -32,17 +32,17 @@ Before the first run
 `External.complete` does steps 1 to 3 while the settings are composed, because overrides and
 interpolations may name the model's parameters.
 
-1. `frozen.py` makes the version, and `reuse.py` decides whether it may share stored runs.
-2. `loaded_model.py` makes a private copy and starts the model's process, which imports and describes
+1. `reuse/frozen.py` makes the version, and `reuse/code_hash.py` decides whether it may share stored runs.
+2. `process/loaded_model.py` makes a private copy and starts the model's process, which imports and describes
    the model. Well-known libraries are imported once for all workers (`shared_libraries.py`).
-3. `detection/` chooses the binding, if need be after a trial (`trials/first_steps.py`).
-   `parameters.py` checks the user's parameters, and adds the model's defaults to the settings.
+3. `binding/` chooses the binding, if need be after a trial (`trials/first_steps.py`).
+   `parameters/` checks the user's parameters, and adds the model's defaults to the settings.
 4. While the runs are planned, `External.check` refuses a point that cannot work, and
    `External.identity` says which settings enter the key of a run.
 
 One run
 -------
-`run.py` is the worker's side of a run, and `model_process/python_model.py` is the model's.
+`running/run.py` is the worker's side of a run, and `model_process/python_model.py` is the model's.
 
     A run is      in the worker                             in model_process/
     isolated      isolation.py: a fork or an interpreter    server.py starts it
@@ -69,12 +69,11 @@ Where the rest is decided
 -------------------------
 - How long a run is without `simulation.steps`: `run_length.py`, `trials/ends.py`.
 - Whether a run agrees with a plain script that calls the model itself: `trials/check.py`, `script/`.
-- Whether stored runs still hold after an edit of the project: `reuse.py`.
+- Whether stored runs still hold after an edit of the project: `reuse/code_hash.py`.
 - How a value gets into a JSON, YAML, TOML, INI or Python file: `editing.py`, `edits/`.
 - A change in mid-run, and sharing the steps before it: `intervention.py`, `branching.py`.
 - The user's own functions that measure a model: `reporters.py`.
 - Which environment variables a model gets: `variables.py`. What a cluster gets: `cluster.py`.
 - The dry run, and the estimate of disk space: `rehearsal.py`, `trials/table_sizes.py`.
-- `profile` and `benchmark --model`: `measuring/` and `model_process/probe/` measure, and `speed/`
-  holds what they find.
+- `profile` and `benchmark --model`: `timing/`, with `model_process/probe/`.
 """

@@ -29,9 +29,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
-from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.model_interface.capabilities import (
     Checkpointing,
     Hashing,
@@ -49,55 +47,57 @@ from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
+from quorumlab.sim_core.model_process.programs import parts_of
+from quorumlab.sim_core.model_process.protocol import FIRST_CHECKPOINT_SECONDS
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
-from quorumlab.sim_core.user_models.branching import ExternalBranching
-from quorumlab.sim_core.user_models.chance import may_draw_nothing
-from quorumlab.sim_core.user_models.detection.detect import (
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.metrics.meanings import Metric
+from quorumlab.sim_core.user_models.binding.detect import (
     default_parameters,
     detected,
     with_binding,
     with_dictionaries,
 )
-from quorumlab.sim_core.user_models.detection.states import with_states
-from quorumlab.sim_core.user_models.frozen import (
+from quorumlab.sim_core.user_models.binding.given_seeds import ExternalSeed
+from quorumlab.sim_core.user_models.binding.states import with_states
+from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
+from quorumlab.sim_core.user_models.binding.trials.formulas import expect_unambiguous
+from quorumlab.sim_core.user_models.binding.trials.intervention import (
+    expect_fitting,
+    expect_stepped,
+)
+from quorumlab.sim_core.user_models.binding.trials.reporters import expect_working
+from quorumlab.sim_core.user_models.binding.trials.table_sizes import ExternalRecording
+from quorumlab.sim_core.user_models.parameters.checks import expect_usable
+from quorumlab.sim_core.user_models.parameters.given import given_parameters, missing
+from quorumlab.sim_core.user_models.process.pool import described, loaded_model_of
+from quorumlab.sim_core.user_models.process.request import binding_of, edited_files
+from quorumlab.sim_core.user_models.project_versions import ExternalVersions
+from quorumlab.sim_core.user_models.reuse.frozen import (
     SOURCE_KEYS,
     expect_unchanged,
     moved_program,
     save_versions,
     todays_version,
 )
-from quorumlab.sim_core.user_models.given_seeds import ExternalSeed
-from quorumlab.sim_core.user_models.intervention import SECTION, completed_section
-from quorumlab.sim_core.user_models.model_process.programs import parts_of
-from quorumlab.sim_core.user_models.model_process.protocol import FIRST_CHECKPOINT_SECONDS
-from quorumlab.sim_core.user_models.parameter_checks import expect_usable
-from quorumlab.sim_core.user_models.parameters import given_parameters, missing
-from quorumlab.sim_core.user_models.pool import described, loaded_model_of
-from quorumlab.sim_core.user_models.project_versions import ExternalVersions
-from quorumlab.sim_core.user_models.provenance import ExternalProvenance
-from quorumlab.sim_core.user_models.reporters import with_relative_reporters
-from quorumlab.sim_core.user_models.request import binding_of, edited_files
-from quorumlab.sim_core.user_models.settings import (
+from quorumlab.sim_core.user_models.reuse.provenance import ExternalProvenance
+from quorumlab.sim_core.user_models.running.branching import ExternalBranching
+from quorumlab.sim_core.user_models.running.chance import may_draw_nothing
+from quorumlab.sim_core.user_models.settings.external import (
     ExternalExperiment,
     ExternalSettings,
     name_of,
 )
-from quorumlab.sim_core.user_models.stamp import STAMP
-from quorumlab.sim_core.user_models.trials.ends import expect_clear_course
-from quorumlab.sim_core.user_models.trials.formulas import expect_unambiguous
-from quorumlab.sim_core.user_models.trials.intervention import (
-    expect_fitting,
-    expect_stepped,
-)
-from quorumlab.sim_core.user_models.trials.reporters import expect_working
-from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
-from quorumlab.sim_core.user_models.variables import expect_no_secret
+from quorumlab.sim_core.user_models.settings.intervention import SECTION, completed_section
+from quorumlab.sim_core.user_models.settings.reporters import with_relative_reporters
+from quorumlab.sim_core.user_models.settings.stamp import STAMP
+from quorumlab.sim_core.user_models.settings.variables import expect_no_secret
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-    from quorumlab.sim_core.user_models.run import ExternalRun
+    from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+    from quorumlab.sim_core.user_models.running.run import ExternalRun
 
 NOT_IN_KEYS = {
     *SOURCE_KEYS,
@@ -333,7 +333,7 @@ class External(
     ) -> ExternalRun:
         """Start or resume a run."""
         (replicate,) = replicates
-        from quorumlab.sim_core.user_models.run import ExternalRun
+        from quorumlab.sim_core.user_models.running.run import ExternalRun
 
         run = ExternalRun(settings, replicate, options)
         try:  # `check` has not seen the later points of a search, or the later draws
@@ -346,7 +346,7 @@ class External(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
     ) -> list[Note]:
         """Execute a few full runs, and check the seed."""
-        from quorumlab.sim_core.user_models.rehearsal import rehearse
+        from quorumlab.sim_core.user_models.running.rehearsal import rehearse
 
         return rehearse(settings, seed, after_step)
 
@@ -354,7 +354,7 @@ class External(
         self, settings: ExternalSettings, results: Metrics | None, details: Mapping[str, Any]
     ) -> list[Note]:
         """Describe the binding, the parameters and the results."""
-        from quorumlab.sim_core.user_models.rehearsal import notes_without_rehearsal
+        from quorumlab.sim_core.user_models.running.rehearsal import notes_without_rehearsal
 
         return notes_without_rehearsal(settings, results, details)
 

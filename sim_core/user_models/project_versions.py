@@ -10,13 +10,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, WorkspaceError
 from quorumlab.sim_core.model_interface.provenance import Stored
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.settings import name_of
+from quorumlab.sim_core.user_models.settings.external import name_of
 from quorumlab.sim_core.versions.store import VersionStore
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ class ExternalVersions(ProjectVersions):
 
     def continued(self, config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
         """Keep an experiment's version if only the outputs of its runs have changed the project."""
-        from quorumlab.sim_core.user_models.continuing import continued
+        from quorumlab.sim_core.user_models.reuse.continuing import continued
 
         return continued(config, points)
 
@@ -44,7 +44,7 @@ class ExternalVersions(ProjectVersions):
 
     def expect_same_variables(self, ledger: Ledger, settings: Any, experiment: str) -> None:
         """Refuse to add runs to an experiment whose runs have read another value of a variable."""
-        from quorumlab.sim_core.user_models.stored_use import changed_variables_of
+        from quorumlab.sim_core.user_models.reuse.stored_use import changed_variables_of
 
         if names := changed_variables_of(ledger, settings.code, experiment):
             raise ConfigurationError(
@@ -54,31 +54,31 @@ class ExternalVersions(ProjectVersions):
 
     def runs_to_repeat(self, ledger: Ledger, settings: Any) -> Sequence[tuple[str, str]]:
         """Return the stored runs that have reached out, or whose incidental variables have changed."""
-        from quorumlab.sim_core.user_models.stored_use import runs_to_repeat
+        from quorumlab.sim_core.user_models.reuse.stored_use import runs_to_repeat
 
         return runs_to_repeat(ledger, settings.code, name_of(settings.program))
 
     def repeated(self, stored: RunSpec, settings: Any) -> RunContent:
         """Execute a stored run again, in the version that the settings name."""
-        from quorumlab.sim_core.user_models.repeated_run import repeated
+        from quorumlab.sim_core.user_models.running.repeated_run import repeated
 
         return repeated(stored, settings)
 
     def renewal(self, settings: Any) -> dict[str, str]:
         """Return the settings for the same files with a new code hash."""
-        from quorumlab.sim_core.user_models.repeated_run import renewed_version
+        from quorumlab.sim_core.user_models.running.repeated_run import renewed_version
 
         version = renewed_version(settings)
         return {"code": version.code, "frozen": version.id}
 
     def notes_before_registering(self, ledger: Ledger, name: str, config: Stored) -> Sequence[str]:
         """Name the changed files that no stored run has used."""
-        from quorumlab.sim_core.user_models.reuse_notes import unused_changes
+        from quorumlab.sim_core.user_models.reuse.notes import unused_changes
 
         return unused_changes(ledger, name, config)
 
     def notes_after_registering(self, ledger: Ledger, name: str) -> Sequence[str]:
         """Show the binding, and what has changed since the last version."""
-        from quorumlab.sim_core.user_models.reuse_notes import version_notes
+        from quorumlab.sim_core.user_models.reuse.notes import version_notes
 
         return list(version_notes(ledger, name))

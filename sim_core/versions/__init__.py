@@ -19,7 +19,7 @@ The order of events:
 
 1. The driver freezes the project. `mentions.py` finds what the model's code imports or names, `freeze.py`
    decides what is covered and stored, and `layout.py` what a private copy holds. The result is a `Version`
-   (`version.py`), which `store.py` keeps. `user_models/reuse.py` chooses its code hash.
+   (`version.py`), which `store.py` keeps. `user_models/reuse/code_hash.py` chooses its code hash.
 2. A worker makes a private copy (`checkout.py`), and executes a run there.
 3. The worker records what the run has used: of the version (`use.py`), and beyond it (`manifest.py`). It
    collects the outputs (`collection.py`), warns of `conflicts.py`, and resets the copy for the next run.

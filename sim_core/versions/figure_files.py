@@ -17,7 +17,7 @@ from pathlib import Path
 
 import yaml  # type: ignore[import-untyped]
 
-from quorumlab.sim_core.config.figures import FUNCTION, SECTION, SETTINGS_FILE
+from quorumlab.sim_core.settings.figures import FUNCTION, SECTION, SETTINGS_FILE
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 from quorumlab.sim_core.versions.mentions import SCRIPTS, absolute
 

@@ -13,12 +13,12 @@ Its entries have three sources:
 - a pattern for each listed folder from which the run has read, so that a new `b.csv` there is noticed.
 
 A file that the run reaches through a link of its own making is listed under the link's target
-(`user_models/model_process/startup/_quorumlab_links.py`).
+(`model_process/startup/_quorumlab_links.py`).
 
 `RunInputs` hashes the named paths before the run, and all of them at each checkpoint and at the end. If a
 file has changed in between, the run may have seen either content. It then gets `UNSTEADY`, which equals
 no hash, so that no other experiment reuses the run. Unless runs have written the file themselves, the run
-also fails (`user_models/shared_writing.py`).
+also fails (`user_models/process/shared_writing.py`).
 
 `Opened` is the report of the model's process, from which all this is taken.
 """
@@ -69,7 +69,7 @@ class Opened:
     listed: Sequence[str] = ()
     """Folders whose entries the model's code asked for."""
     used: Sequence[str] | None = None
-    """The uses, as `KIND:NAME` (see `user_models/usage.py`). None if they were not reported."""
+    """The uses, as `KIND:NAME` (see `user_models/process/usage.py`). None if they were not reported."""
 
     @property
     def absent(self) -> set[Path]:

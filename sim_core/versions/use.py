@@ -22,8 +22,8 @@ A record can say less. If a run has started code whose files Python cannot see, 
 change of the version counts. Results from before 0.3.0 have no `used` at all. They get an empty record,
 which neither agrees with a version nor contradicts one.
 
-`user_models/model_process/startup/_quorumlab_use.py` decides which code Python cannot see.
-`user_models/usage.py` makes a record, and `user_models/stored_use.py` reads records from the ledger.
+`model_process/startup/_quorumlab_use.py` decides which code Python cannot see.
+`user_models/process/usage.py` makes a record, and `user_models/reuse/stored_use.py` reads records from the ledger.
 
 Each result has a record of its own, of a few hundred bytes. One shared list would have to travel with
 every checkpoint, Ray node, shared ledger and archive, and losing it would cost the results. Released

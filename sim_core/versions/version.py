@@ -3,7 +3,7 @@
 A version has two names, because two questions are asked of it. `id` hashes the whole record, and says
 which files a run gets. `code` is the code hash, and says which stored runs may be reused. After the user
 has added a comment to `model.py`, the version has a new `id`, so that a traceback shows today's lines. It
-has the same `code`, so that nothing is simulated again. `user_models/reuse.py` chooses `code`.
+has the same `code`, so that nothing is simulated again. `user_models/reuse/code_hash.py` chooses `code`.
 
 Stored experiments name their version by its `id`. A new field must therefore be `Added[...]`, or the ids
 of stored versions would change.

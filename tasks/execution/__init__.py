@@ -3,25 +3,18 @@
 The *driver* is the process of the command. It plans the runs and distributes the work, and only the
 driver writes to the ledger. A *worker* is a process that simulates runs. It stores nothing, so it
 may be killed at any time. A *batch* is a list of runs that one worker gets at once. An *executor*
-provides the workers. Results do not depend on the choice of executor, worker or batch.
+(`tasks/executors`) provides the workers. Results do not depend on the choice of executor, worker or batch.
 
 `tasks/simulate.py` contains the main loop that uses this package. These are the modules, in the
 order in which they are used:
 
     choose the next runs of a study          rounds; stored_progress finds the stored results
-    choose the executor and worker count     open_executor, capacity, late_ray
     form the next batch                      schedule; limited by room, batches and early_failure
     start a thread for each batch            orchestrator, batch_context
     claim, resume, and retry after a crash   simulate_batch; find_warm_ups, shared_runs
     decide whether runs share a warm-up      followers, check_warm_up
     store the worker's results               batch_segments, deliver_outputs
-    report progress to the user              heartbeats, workload, unfinished_runs, failures
-
-The executors implement `executor.Executor`:
-
-    in the driver itself    inline_executor
-    in child processes      process_executor, worker_process
-    on Ray                  ray_executor, which also describes the other Ray modules
+    report progress to the user              workload, unfinished_runs, failures
 
 For example, a sweep of 200 runs on 2 cores gets two worker processes. Three batches are *in flight*
 (submitted but not ended), so that a batch is already waiting when a worker becomes free. Each batch

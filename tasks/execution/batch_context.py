@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import Failures
 from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
@@ -21,6 +20,7 @@ from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
 from quorumlab.tasks.execution.unfinished_runs import UnfinishedRuns
 from quorumlab.tasks.execution.workload import Workload
+from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.session import Session
 

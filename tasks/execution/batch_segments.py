@@ -27,11 +27,11 @@ from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.errors import (
     QuorumlabError,
 )
 from quorumlab.sim_core.ledger.claims import Claim
+from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed

@@ -13,8 +13,8 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from quorumlab.sim_core.config import AdaptationConfig, AlertsConfig
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings import AdaptationConfig, AlertsConfig
 from quorumlab.tasks.monitoring.issues import find_issues
 from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS, ResourceUsage
 

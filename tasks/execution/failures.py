@@ -5,10 +5,10 @@ from __future__ import annotations
 import threading
 from pathlib import Path
 
-from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.ledger.row_checks import label_of
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.system.machine import shell

@@ -11,8 +11,8 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Collection, Iterable, Sequence
 
-from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
+from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb, usable_processors
 
 Size = tuple[float, float]

@@ -18,18 +18,18 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from itertools import count
 
-from quorumlab.sim_core.analysis.named_outcomes import expect_outcomes
-from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.run_formulas import uses_length
-from quorumlab.sim_core.analysis.series import expect_named
-from quorumlab.sim_core.analysis.stored_runs import run_records
-from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import method_of, narrator_of, planner_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.named_outcomes import expect_outcomes
+from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.run_formulas import uses_length
+from quorumlab.sim_core.results.series import expect_named
+from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import similar_names
 from quorumlab.tasks.register import write_plan

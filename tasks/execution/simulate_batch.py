@@ -36,7 +36,6 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
 
-from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.errors import (
     CheckpointMismatch,
     FileWriteError,
@@ -51,6 +50,7 @@ from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.batch import Attachment, Job, RunError, run_error
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.run_files import FilePart

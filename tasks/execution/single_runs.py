@@ -17,17 +17,17 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.deletion import release_runs
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.model_interface.capabilities import SeedCheck
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.history.stored_replicates import IS_LATER
 from quorumlab.tasks.session import Session

@@ -12,15 +12,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.comparison import most_significant
-from quorumlab.sim_core.analysis.comparison.factors import Factor
-from quorumlab.sim_core.analysis.records import NO_ORIGIN, RunRecord, meanings_of
-from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.answers.of_changes import LEADING
+from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.of_changes import LEADING
-from quorumlab.sim_core.findings.point_words import PointWords
-from quorumlab.sim_core.findings.terms import Titles
+from quorumlab.sim_core.inference.comparison import most_significant
+from quorumlab.sim_core.inference.factors import Factor
+from quorumlab.sim_core.results.records import NO_ORIGIN, RunRecord, meanings_of
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.history.changes import Changes
 from quorumlab.tasks.report.figure_functions import Drawn
 from quorumlab.tasks.report.study_figures import draw_tables
@@ -35,8 +35,8 @@ AXES = ("compared_axis", "compared_panel")
 
 def draw_changes(changes: Changes, project: Path) -> Drawn:
     """Return the figure as PNG. It has no contents if no result has moved, or if it cannot be drawn."""
-    from quorumlab.sim_core.findings.figures.source import Source  # these are slow
-    from quorumlab.sim_core.findings.figures.tabulate import tables_of
+    from quorumlab.sim_core.figures.tables.source import Source  # these are slow
+    from quorumlab.sim_core.figures.tables.tabulate import tables_of
 
     moved = changes.findings.analyses.get(LEADING)
     if not moved:

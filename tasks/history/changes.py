@@ -8,30 +8,30 @@ from itertools import islice
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.records import (
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_changes import findings_of_changes
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.formatting import some
+from quorumlab.sim_core.inference.references import Held
+from quorumlab.sim_core.inference.regression import Older, Regression, compare_versions
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.records import (
     RunRecord,
     meanings_of,
     metric_names,
     settings_by_label,
 )
-from quorumlab.sim_core.analysis.references import Held
-from quorumlab.sim_core.analysis.regression import Older, Regression, compare_versions
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
-from quorumlab.sim_core.analysis.stored_runs import shared_units
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_changes import findings_of_changes
-from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.metrics.outcomes import Outcome
-from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.slices import Where, is_in_slice
+from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.messages import shortened
 
 

@@ -10,10 +10,9 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.answers.findings import NextStep
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.findings.findings import NextStep
+from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
@@ -21,7 +20,8 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session

@@ -16,14 +16,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.metrics import steering_outcomes
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.schema import dump_for_key
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metric_settings import steering_outcomes
 from quorumlab.sim_core.system.folders.workspace import Workspace
 
 

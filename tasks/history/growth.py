@@ -27,7 +27,6 @@ from collections.abc import Sequence
 from functools import cached_property
 from importlib.metadata import version
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
@@ -40,10 +39,11 @@ from quorumlab.sim_core.methods.choice import continuation_of, method_of, planne
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.history.stored_replicates import has_run_once
 from quorumlab.tasks.validation.between_rounds import Steering, steering_checks

@@ -12,8 +12,8 @@ import struct
 from contextlib import suppress
 from pathlib import Path
 
+from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.history.night_verdict import FIGURE, verdict_of
 from quorumlab.tasks.report.figure_functions import Drawn

@@ -9,11 +9,11 @@ from pathlib import Path
 
 from pydantic import BaseModel, Field
 
-from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.references import Held
-from quorumlab.sim_core.analysis.regression import NO_DIRECTION, NOT_RULED_OUT
 from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.metrics.outcomes import Outcome
+from quorumlab.sim_core.inference.formatting import some
+from quorumlab.sim_core.inference.references import Held
+from quorumlab.sim_core.inference.regression import NO_DIRECTION, NOT_RULED_OUT
+from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.result_folder import VERDICT

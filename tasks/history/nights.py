@@ -3,7 +3,7 @@
 Each experiment is compared with the last experiment that passed or was accepted, and the verdict is
 stored as a file in the experiment's folder. A result's *reference* is the experiment with which
 that result is compared. Some results keep an older experiment as their reference (see the rule in
-`sim_core/analysis/references.py`), and the verdict lists those results. The last passed or accepted
+`sim_core/inference/references.py`), and the verdict lists those results. The last passed or accepted
 verdict therefore identifies every reference. If the user accepts an experiment, it becomes the
 reference for all its results. Verdicts written by earlier releases list no older references.
 
@@ -21,26 +21,26 @@ from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.references import Held, held_after, replicates_to_know, undecided
-from quorumlab.sim_core.analysis.regression import is_worse
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.run_warnings import run_warnings
-from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.answers.of_changes import in_brief
+from quorumlab.sim_core.answers.point_tables import with_factor_columns
+from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.of_changes import in_brief
-from quorumlab.sim_core.findings.point_tables import with_factor_columns
-from quorumlab.sim_core.findings.point_words import PointWords
-from quorumlab.sim_core.findings.terms import Titles
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.references import Held, held_after, replicates_to_know, undecided
+from quorumlab.sim_core.inference.regression import is_worse
+from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.metrics.meanings import Direction
-from quorumlab.sim_core.metrics.outcomes import Outcome
+from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.run_warnings import run_warnings
+from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metrics.meanings import Direction
+from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.sim_core.text.messages import listed

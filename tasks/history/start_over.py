@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.keep_old import keep_old
 from quorumlab.sim_core.ledger.location import remember_ledger
@@ -16,6 +15,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.tasks.history.name_use import Way, use_of_name
 

@@ -18,9 +18,9 @@ from urllib.parse import urlsplit
 
 from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.mlflow.connections import keeping_connections

@@ -17,15 +17,15 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypeGuard
 
-from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
-from quorumlab.sim_core.analysis.intervals import Interval
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.analysis.survivors import runs_of_whole_points
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.frames import StepsOf, runs_frame
+from quorumlab.sim_core.results.intervals import Interval
+from quorumlab.sim_core.results.records import RunRecord, metric_names
+from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.survivors import runs_of_whole_points
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, mlflow_keys

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, BinaryIO
 
 from pydantic import BaseModel
 
-from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.mlflow.reminders import Reminder, left_reminders, new_reminder

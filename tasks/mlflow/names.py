@@ -26,13 +26,17 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.metrics.expressions import MISSING, parse_expression, parse_threshold
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.slices import PART
+from quorumlab.sim_core.settings.metrics.expressions import (
+    MISSING,
+    parse_expression,
+    parse_threshold,
+)
 from quorumlab.sim_core.text.escaping import mlflow_keys
 
 OWN = "parameters."
@@ -109,7 +113,7 @@ def _to_params_and_tags(
 def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> dict[str, str]:
     """Return a point's settings from its MLflow run, whether they are parameters or tags.
 
-    A user's model may give other results after an upgrade (`user_models/stamp.py`), and a repeated
+    A user's model may give other results after an upgrade (`user_models/settings/stamp.py`), and a repeated
     sweep has the same seeds. So its points stay apart, by the setting `quorumlab_release`.
 
     >>> stored = published_settings({"model": "external", "collect.file": "null", "seed": "1"}, {})

@@ -17,11 +17,11 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.run_queries import mlflow_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import MARK, Identity, provide_identity
 from quorumlab.tasks.mlflow.additions import NAME, NOTE, PARENT
 from quorumlab.tasks.mlflow.client import search_runs, tracking_address, user_name

@@ -17,8 +17,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.ledger.run_queries import parts_of
+from quorumlab.sim_core.results.records import RunRecord
 
 
 @dataclass(frozen=True)

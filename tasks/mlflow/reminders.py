@@ -27,9 +27,9 @@ from typing import TYPE_CHECKING, BinaryIO
 
 from pydantic import BaseModel
 
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, WorkspaceError
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import provide_identity
 from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.files import open_removable

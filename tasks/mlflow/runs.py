@@ -34,12 +34,12 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.records.stored import TABLES
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.temporary import HIDDEN
 from quorumlab.tasks.mlflow.additions import (
     NAME,

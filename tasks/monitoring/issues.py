@@ -11,9 +11,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal
 
-from quorumlab.sim_core.config import AlertsConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.operations import OperationFigures
+from quorumlab.sim_core.settings import AlertsConfig
 from quorumlab.sim_core.system.log import BothLoggers
 
 if TYPE_CHECKING:

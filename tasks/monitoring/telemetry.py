@@ -17,11 +17,11 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
-from quorumlab.sim_core.config import AlertsConfig, MonitoringConfig
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.writer import QueueCounts
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.settings import AlertsConfig, MonitoringConfig
 from quorumlab.tasks.monitoring.exporters import PUSH_GATEWAY, Row, Traces, push, serving
 from quorumlab.tasks.monitoring.issues import Alerts, Changes, Issue, find_issues
 from quorumlab.tasks.monitoring.sampling import (

@@ -8,16 +8,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.comparison.formatting import percent, probability
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.findings.failures import failures_of
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.point_tables import with_factor_columns
-from quorumlab.sim_core.findings.point_words import PointWords
-from quorumlab.sim_core.findings.tables import ReportTable, Row
-from quorumlab.sim_core.findings.terms import Titles
+from quorumlab.sim_core.answers.failures import failures_of
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.point_tables import with_factor_columns
+from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.terms import Titles
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.formatting import percent, probability
 from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table

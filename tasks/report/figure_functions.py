@@ -20,11 +20,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.figures import SETTINGS_FILE
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import listed, similar_names

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.prose import Cited, equations, span_of
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.model_interface.lengths import OPEN
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.prose import Cited, equations, span_of
 from quorumlab.sim_core.text.messages import MAX_NAMED
 from quorumlab.tasks.report.origin import Origin, code_of
 from quorumlab.tasks.report.references import REFERENCES

@@ -7,14 +7,14 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.prose import values_as_text
 from quorumlab.sim_core.ledger.row_checks import how_it_runs
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.prose import values_as_text
 from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:

@@ -16,25 +16,25 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.analysis.comparison.differences import POWER
-from quorumlab.sim_core.analysis.comparison.explanations import (
+from quorumlab.sim_core.answers.failures import failures_of
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_points import MARKS
+from quorumlab.sim_core.answers.of_study import FIGURES
+from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
+from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.tables import ReportTable
+from quorumlab.sim_core.answers.terms import Titles
+from quorumlab.sim_core.figures.charts.browser import vega_script
+from quorumlab.sim_core.inference.differences import POWER
+from quorumlab.sim_core.inference.explanations import (
     explanations,
 )
-from quorumlab.sim_core.analysis.comparison.factors import point_results
-from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.charts.browser import vega_script
-from quorumlab.sim_core.findings.failures import failures_of
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_points import MARKS
-from quorumlab.sim_core.findings.of_study import FIGURES
-from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of, with_factor_columns
-from quorumlab.sim_core.findings.point_words import PointWords
-from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.findings.terms import Titles
+from quorumlab.sim_core.inference.factors import point_results
+from quorumlab.sim_core.inference.verdicts import MIN_MEAN
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.doubts import UNFINISHED
@@ -43,8 +43,8 @@ from quorumlab.tasks.report.origin import Origin, origin_of
 from quorumlab.tasks.report.templates import FOLDER, template
 
 if TYPE_CHECKING:  # they are slow to import
-    from quorumlab.sim_core.findings.charts.gallery import Gallery
-    from quorumlab.sim_core.findings.charts.theme import Drawing
+    from quorumlab.sim_core.figures.charts.gallery import Gallery
+    from quorumlab.sim_core.figures.charts.theme import Drawing
     from quorumlab.sim_core.ledger.tables import Experiment
 
 MAX_SENTENCES = 12
@@ -134,7 +134,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     settings = settings_of(point_results(subject.labels, first_runs)) if has_settings else []
     style = _read_asset("report.css")
     if pictures:
-        from quorumlab.sim_core.findings.charts.theme import dark_style
+        from quorumlab.sim_core.figures.charts.theme import dark_style
 
         style += dark_style()
     sections = {title: list(charts) for title, charts in pictures.items()}
@@ -188,7 +188,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
 
 def figure_page(drawing: Drawing) -> str:
     """Return a page with one chart, whose marks have tooltips."""
-    from quorumlab.sim_core.findings.charts.theme import CONFIG, dark_style
+    from quorumlab.sim_core.figures.charts.theme import CONFIG, dark_style
 
     spec = json.loads(drawing.specification)
     title = spec.get("title", drawing.name)

@@ -10,7 +10,7 @@ from itertools import chain, product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
@@ -20,7 +20,7 @@ from quorumlab.tasks.report.page import ReportData
 from quorumlab.tasks.result_folder import ResultFolder
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.findings.charts.theme import Picture
+    from quorumlab.sim_core.figures.charts.theme import Picture
 
 CAPTIONS = ("captions.md", "captions.tex")
 TABLES_PER_PAGE = 10

@@ -15,19 +15,19 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.findings.charts.drawing import start_engine
+from quorumlab.sim_core.figures.charts.drawing import start_engine
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.prepared_pool import PreparedPool
 
 if TYPE_CHECKING:  # they import Altair, which is slow
-    from quorumlab.sim_core.findings.charts.gallery import Gallery
-    from quorumlab.sim_core.findings.charts.sections import Section
-    from quorumlab.sim_core.findings.charts.theme import Drawing, Picture
+    from quorumlab.sim_core.figures.charts.gallery import Gallery
+    from quorumlab.sim_core.figures.charts.sections import Section
+    from quorumlab.sim_core.figures.charts.theme import Drawing, Picture
 
 
 def prepare_drawing() -> None:
     """Import the chart code and start vl-convert, so that the first chart is not delayed."""
-    import_module("quorumlab.sim_core.findings.charts.theme")
+    import_module("quorumlab.sim_core.figures.charts.theme")
     start_engine()
 
 
@@ -48,8 +48,8 @@ def write_pictures(
 
     `meanwhile` is other work of this process, which is done while the helpers draw.
     """
-    from quorumlab.sim_core.findings.charts.gallery import drawings
-    from quorumlab.sim_core.findings.charts.source_data import csv_of
+    from quorumlab.sim_core.figures.charts.gallery import drawings
+    from quorumlab.sim_core.figures.charts.source_data import csv_of
 
     gallery: Gallery = {}
     files: list[Path] = []

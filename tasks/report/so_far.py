@@ -13,14 +13,14 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.analysis.frames import steps_in_parts
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.of_study import FIGURES, source_of
+from quorumlab.sim_core.answers.of_study import FIGURES, source_of
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.conclusion import stored_findings
+from quorumlab.sim_core.results.frames import steps_in_parts
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.messages import listed
@@ -29,7 +29,7 @@ from quorumlab.tasks.report.page import ReportData, report_data, report_page
 from quorumlab.tasks.report.study_figures import StudyFigures, captions_in, draw_descriptions
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.findings.charts.gallery import Gallery
+    from quorumlab.sim_core.figures.charts.gallery import Gallery
 
 
 class SoFar:
@@ -77,7 +77,7 @@ class SoFar:
         figures = self.figures()
         pictures: Gallery = {FIGURES: figures.pictures} if figures.pictures else {}
         if not pictures and self._has_results:
-            from quorumlab.sim_core.findings.charts.gallery import main_charts, render  # slow
+            from quorumlab.sim_core.figures.charts.gallery import main_charts, render  # slow
 
             charts = self.findings.charts(partial(steps_in_parts, self._ledger))
             pictures = render(charts if self._has_ended else main_charts(charts))

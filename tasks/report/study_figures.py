@@ -18,10 +18,10 @@ from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.figures import SETTINGS_FILE
+from quorumlab.sim_core.answers.of_study import figures_of
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.of_study import figures_of
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.math_titles import as_plain
@@ -29,9 +29,9 @@ from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.tasks.report.figure_functions import FUNCTIONS, Drawn, Request, project_of
 
 if TYPE_CHECKING:  # they are slow to import
-    from quorumlab.sim_core.findings.charts.theme import Picture
-    from quorumlab.sim_core.findings.figures.source import Source
-    from quorumlab.sim_core.findings.figures.table import FigureTable
+    from quorumlab.sim_core.figures.charts.theme import Picture
+    from quorumlab.sim_core.figures.tables.source import Source
+    from quorumlab.sim_core.figures.tables.table import FigureTable
 
 RECORD = "figures.json"
 SUFFIXES = (".svg", ".png", ".pdf", ".csv")
@@ -50,7 +50,7 @@ class StudyFigures(NamedTuple):
     @property
     def pictures(self) -> list[Picture]:
         """The pictures for a page, with their captions."""
-        from quorumlab.sim_core.findings.charts.theme import Picture
+        from quorumlab.sim_core.figures.charts.theme import Picture
 
         return [
             Picture(name, as_image(each, name), each.caption)
@@ -148,7 +148,7 @@ def draw_descriptions(
 ) -> Iterator[tuple[str, Drawn]]:
     """Yield each figure that the study describes with fields, by name."""
     for name, figure in figures_of(config).items():
-        from quorumlab.sim_core.findings.figures.tabulate import tables_of  # slow
+        from quorumlab.sim_core.figures.tables.tabulate import tables_of  # slow
 
         try:
             yield (
@@ -168,11 +168,11 @@ def draw_tables(
         UserError: The project's `matplotlibrc` cannot be read or used.
     """
     start_matplotlib()
-    from quorumlab.sim_core.findings.charts.source_data import csv_of_frames  # these are slow
-    from quorumlab.sim_core.findings.figures.captions import caption_of
-    from quorumlab.sim_core.findings.plotting.assembly import figure_of
-    from quorumlab.sim_core.findings.plotting.files import contents_of, noting_warnings
-    from quorumlab.sim_core.findings.plotting.style import paper_style
+    from quorumlab.sim_core.figures.charts.source_data import csv_of_frames  # these are slow
+    from quorumlab.sim_core.figures.plotting.assembly import figure_of
+    from quorumlab.sim_core.figures.plotting.files import contents_of, noting_warnings
+    from quorumlab.sim_core.figures.plotting.style import paper_style
+    from quorumlab.sim_core.figures.tables.captions import caption_of
 
     notes: list[str] = []
     with noting_warnings(notes), paper_style(project):

@@ -14,12 +14,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
 from quorumlab.sim_core.runs.run_row import RunRow, is_damage
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.validation import RUNS, OwnExpectation
 from quorumlab.tasks.validation.scope import is_final
 from quorumlab.tasks.validation.user_expectations import check_expectations
 

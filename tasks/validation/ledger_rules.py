@@ -26,7 +26,7 @@ from quorumlab.sim_core.ledger.selection import batch_queries
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.tasks.prepared_pool import PreparedPool
 from quorumlab.tasks.validation.library import (

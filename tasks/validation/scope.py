@@ -15,7 +15,7 @@ from __future__ import annotations
 import re
 from enum import Enum, auto
 
-from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
+from quorumlab.sim_core.settings.validation import RUNS, OwnExpectation
 
 NAMES_ROWS = re.compile(r"expect_(column_(pair_)?values?|multicolumn|compound|select_column)_")
 """Matches the expectations whose failures can be traced to specific rows.

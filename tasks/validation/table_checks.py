@@ -19,7 +19,6 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.config.validation import RUNS, STEPS, OwnExpectation
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation_report import (
     NOT_CHECKED,
@@ -28,6 +27,7 @@ from quorumlab.sim_core.ledger.validation_report import (
     status_of,
 )
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.settings.validation import RUNS, STEPS, OwnExpectation
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.validation.library import batches_of_frames, error_of
 from quorumlab.tasks.validation.scope import Scope, scope_of

@@ -15,19 +15,19 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.config.validation import RUNS, STEPS
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.metrics.expressions import LENGTH
-from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.small_files import StoredFile
+from quorumlab.sim_core.settings.metrics.expressions import LENGTH
+from quorumlab.sim_core.settings.metrics.names import under_own_names
+from quorumlab.sim_core.settings.validation import RUNS, STEPS
 
 STEPS_AT_ONCE = 50_000
 RUNS_AT_ONCE = 50

@@ -6,12 +6,12 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
-from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
 from quorumlab.sim_core.errors import ConfigurationError, UserError, ValidationFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.settings.validation import RUNS, OwnExpectation
 from quorumlab.sim_core.text.messages import expect_known, shortened
 from quorumlab.tasks.validation.library import imported_quietly
 from quorumlab.tasks.validation.suites import Judged, suite_result

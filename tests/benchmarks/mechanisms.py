@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 import quorumlab
 from quorumlab.flows.speed.benchmarks import workloads
-from quorumlab.sim_core.analysis.speed_change import change_of
+from quorumlab.sim_core.inference.speed_change import change_of
 
 PR_SET_CHILD_SUBREAPER = 36
 TINY = ("--model", "workloads.py:queue", "parameters.speed=1.2,1.5", "experiment.replicates=20")
@@ -47,7 +47,7 @@ NO_TEMPLATE = ("sys.prefix", "'/nowhere'")
 MECHANISMS = {
     "gathering": Mechanism(
         SERIES,
-        {"sim_core/user_models/model_process/gathering.py": ("SECONDS = 0.1", "SECONDS = 0.0")},
+        {"sim_core/model_process/gathering.py": ("SECONDS = 0.1", "SECONDS = 0.0")},
     ),
     "forks": Mechanism(
         START, {"sim_core/system/machine/forked.py": ('sys.platform == "linux"', "False")}

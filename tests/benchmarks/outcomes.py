@@ -18,11 +18,11 @@ from statistics import median
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.series import with_courses
-from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_interface.simulation import Progress
+from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.series import with_courses
+from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
 from tests.support.commands.inline import call
 from tests.support.own_models.scripted_model import install
 

@@ -11,11 +11,11 @@ from pathlib import Path
 from statistics import median
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.settings import PostgresLedger
 from quorumlab.tasks.plan import plan_experiment
 from tests.support.services.postgres import find_programs, postgres_server
 

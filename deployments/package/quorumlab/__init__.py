@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from quorumlab.flows.python.load_results import experiments, load
     from quorumlab.flows.python.results import Results
     from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable, UserError
-    from quorumlab.sim_core.metrics.meanings import Direction, Metric
     from quorumlab.sim_core.model_interface.model import Model, Note
     from quorumlab.sim_core.model_interface.simulation import (
         ExecutionOptions,
@@ -48,6 +47,7 @@ if TYPE_CHECKING:
         Share,
         StepsSection,
     )
+    from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
 
     __version__: str
 
@@ -83,7 +83,7 @@ _HOMES = {
     "flows.python.load_results": ["experiments", "load"],
     "flows.python.results": ["Results"],
     "sim_core.errors": ["QuorumlabError", "RunFailed", "ServiceUnavailable", "UserError"],
-    "sim_core.metrics.meanings": ["Direction", "Metric"],
+    "sim_core.settings.metrics.meanings": ["Direction", "Metric"],
     "sim_core.model_interface.model": ["Model", "Note"],
     "sim_core.model_interface.simulation": [
         "ExecutionOptions",

@@ -26,8 +26,8 @@ from quorumlab.flows.speed.benchmarks.reports import (
     read_baseline,
     trend,
 )
-from quorumlab.sim_core.analysis.speed_change import Verdict
-from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.inference.speed_change import Verdict
+from quorumlab.sim_core.settings import TrackingConfig
 
 
 def benchmark(

@@ -30,15 +30,15 @@ from quorumlab.flows.speed.versions import (
 )
 from quorumlab.flows.speed.words import seconds_in_words
 from quorumlab.flows.terminal.activity import showing_activity
-from quorumlab.sim_core.analysis.speed_change import Verdict
-from quorumlab.sim_core.analysis.speed_growth import growth_of
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.inference.speed_change import Verdict
+from quorumlab.sim_core.inference.speed_growth import growth_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.speed.timings import Turns
+from quorumlab.sim_core.user_models.timing.findings.timings import Turns
+from quorumlab.sim_core.user_models.timing.subject import Subject
 from quorumlab.tasks.mlflow.client import tracking_address
 
 SAMPLES = 5

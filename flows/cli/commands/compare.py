@@ -13,31 +13,31 @@ from typing import Any
 from rich.console import Console
 
 from quorumlab.flows.terminal.findings import show_findings
-from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
-from quorumlab.sim_core.analysis.frames import steps_in_parts
-from quorumlab.sim_core.analysis.named_outcomes import shared_outcomes
-from quorumlab.sim_core.analysis.records import RunRecord, records_where
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.run_warnings import run_doubts
-from quorumlab.sim_core.analysis.series import expect_named, with_expressions
-from quorumlab.sim_core.analysis.stored_runs import shared_units
-from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.answers.in_detail import in_detail
+from quorumlab.sim_core.answers.of_points import compared
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.in_detail import in_detail
-from quorumlab.sim_core.findings.of_points import compared
+from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.counts import model_versions
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.metrics.expressions import parse_expression
-from quorumlab.sim_core.metrics.meanings import directed, merged
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.frames import steps_in_parts
+from quorumlab.sim_core.results.named_outcomes import shared_outcomes
+from quorumlab.sim_core.results.records import RunRecord, records_where
+from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.run_warnings import run_doubts
+from quorumlab.sim_core.results.series import expect_named, with_expressions
+from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.settings.design import TradeOffConfig
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression
+from quorumlab.sim_core.settings.metrics.meanings import directed, merged
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.report.origin import Origin, origin_of
 
@@ -196,7 +196,7 @@ def compare_experiments(
         console.print(opening, style="dim", markup=False)
     show_findings(in_detail(page), console, title)
     if html_file is not None:
-        from quorumlab.sim_core.findings.charts.gallery import render
+        from quorumlab.sim_core.figures.charts.gallery import render
         from quorumlab.tasks.report.page import ReportData, write_report
 
         pictures = render(page.charts(partial(steps_in_parts, ledger)))
@@ -279,7 +279,7 @@ def with_tables(
     """
     if group is None and not any("." in metric or "=" in metric for metric in metrics):
         return metrics, []
-    from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
+    from quorumlab.sim_core.results.table_metrics import TableMetrics  # imports pandas
 
     runs = [r for name in names for r in collect_results(ledger, name, with_series=False).records]
     tables = TableMetrics(ledger.workspace, runs)

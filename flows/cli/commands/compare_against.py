@@ -11,21 +11,21 @@ from rich.console import Console
 
 from quorumlab.flows.cli.commands.compare import parse_smallest, with_tables
 from quorumlab.flows.terminal.findings import show_findings
-from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.regression import same_points
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.run_warnings import run_doubts
-from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.formatting import some
+from quorumlab.sim_core.inference.regression import same_points
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.run_warnings import run_doubts
+from quorumlab.sim_core.results.series import expect_named
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.runs.slices import Where, in_words
+from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.tasks.history.before_and_now import draw_changes
 from quorumlab.tasks.history.changes import changes_since, has_design

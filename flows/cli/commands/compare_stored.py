@@ -9,8 +9,8 @@ from rich.console import Console
 
 from quorumlab.flows.cli.commands.compare import OTHER_VERSION, compare_experiments
 from quorumlab.flows.cli.commands.compare_against import compare_against, have_same_points
-from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.store import Ledger
 

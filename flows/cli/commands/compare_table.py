@@ -12,17 +12,17 @@ from rich.console import Console
 
 from quorumlab.flows.cli.commands.compare import parse_smallest
 from quorumlab.flows.terminal.findings import show_findings
-from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT
-from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.records import records_where
-from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.in_detail import in_detail
+from quorumlab.sim_core.answers.of_points import findings_of_points, of_slice
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.in_detail import in_detail
-from quorumlab.sim_core.findings.of_points import findings_of_points, of_slice
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.inference.claims import ONLY_IF_EXACT
+from quorumlab.sim_core.inference.findings import ALPHA, Question, Report
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.results.records import records_where
 from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.settings.design import TradeOffConfig
+from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.tables.layouts import SEEDS, named
 from quorumlab.sim_core.tables.request import ROW, Request
 from quorumlab.sim_core.tables.runs import TableResults, results_of_table
@@ -139,7 +139,7 @@ def _filter_runs(table: TableResults, where: Where) -> TableResults:
 def _write_page(
     source: str, table: TableResults, findings: Findings, notes: Sequence[str], file: Path
 ) -> None:
-    from quorumlab.sim_core.findings.charts.gallery import render  # slow
+    from quorumlab.sim_core.figures.charts.gallery import render  # slow
     from quorumlab.tasks.report.page import ReportData, write_report
 
     pictures = render(findings.charts(lambda _: ()))

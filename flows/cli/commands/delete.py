@@ -18,7 +18,6 @@ from rich.markup import escape
 from quorumlab.flows.clean_up import Removal, database_removals, print_note, removals_table
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.flows.slurm.jobs import active_jobs, jobs_of
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.deletion import (
@@ -33,6 +32,7 @@ from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed

@@ -25,7 +25,6 @@ from quorumlab.flows.environment import expect_usable_by_prefect
 from quorumlab.flows.services.prefect_database import provide_database
 from quorumlab.flows.services.prefect_server import TemporaryServer
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
-from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
     QuorumlabError,
@@ -40,10 +39,11 @@ from quorumlab.sim_core.ledger.retention import damage, find_garbage, size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import HEAD, missing_parts
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, usable_workspace
 from quorumlab.sim_core.text.messages import shortened, without_logins
-from quorumlab.tasks.execution.shared_ray import find_shared_ray
+from quorumlab.tasks.executors.ray.shared_ray import find_shared_ray
 from quorumlab.tasks.monitoring.utilisation import here
 from quorumlab.tasks.service_processes import is_free, silence_of, use_services
 
@@ -159,7 +159,7 @@ def draw() -> None:
 
 def ask_ray() -> None:
     """Run a function of this package in a Ray worker."""
-    from quorumlab.tasks.execution.ray_executor import ray_executor
+    from quorumlab.tasks.executors.ray.ray_executor import ray_executor
 
     with ray_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
         import ray
@@ -170,7 +170,7 @@ def ask_ray() -> None:
 
 def check_shared_ray(folder: Path) -> Iterator[CheckResult]:
     """Start a worker in the Ray cluster of `quorumlab up`, if the workspace has such a cluster."""
-    from quorumlab.tasks.execution.ray_start import link_to_shared
+    from quorumlab.tasks.executors.ray.start import link_to_shared
 
     try:
         if (shared := find_shared_ray(folder)) is None:

@@ -14,8 +14,6 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 from rich.progress import track
 
-from quorumlab.sim_core.analysis.frames import runs_frame, steps_in_parts
-from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
@@ -24,13 +22,15 @@ from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.model_process.protocol import valid_json
+from quorumlab.sim_core.results.frames import runs_frame, steps_in_parts
+from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
-from quorumlab.sim_core.user_models.model_process.protocol import valid_json
 from quorumlab.sim_core.versions.written import note_own_files
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
 def _write_files(
     place: Workspace, ledger: Ledger, experiment: Experiment, target: Path, console: Console
 ) -> None:
-    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+    from quorumlab.sim_core.results.steps_file import write_steps  # imports pandas
     from quorumlab.tasks.report.data_sets import export_tables
 
     name = experiment.name

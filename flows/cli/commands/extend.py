@@ -11,11 +11,11 @@ from hydra.core.override_parser.overrides_parser import OverridesParser
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.overrides import quote_options, refuse_hostile
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import shown
 
 ACCEPTED = re.compile(

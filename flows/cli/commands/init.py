@@ -25,7 +25,8 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_interface.lengths import STEPS
-from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.model_interface.registry import model_names
+from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine import shell
@@ -33,13 +34,12 @@ from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.text.yaml_limits import open_yaml
-from quorumlab.sim_core.user_models.binding import FirstLook
-from quorumlab.sim_core.user_models.binding_words import binding_lines
-from quorumlab.sim_core.user_models.model_process.programs import parts_of
-from quorumlab.sim_core.user_models.pool import loaded_model_of
-from quorumlab.sim_core.user_models.request import binding_of
-from quorumlab.sim_core.user_models.settings import ExternalSettings
-from quorumlab.sim_core.user_models.trials.ends import expect_clear_course
+from quorumlab.sim_core.user_models.binding.trials.ends import expect_clear_course
+from quorumlab.sim_core.user_models.process.pool import loaded_model_of
+from quorumlab.sim_core.user_models.process.request import binding_of
+from quorumlab.sim_core.user_models.settings.binding import FirstLook
+from quorumlab.sim_core.user_models.settings.binding_words import binding_lines
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.tasks.history.growth import command_of
 
 STUDY = "example"

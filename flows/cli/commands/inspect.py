@@ -20,17 +20,14 @@ from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan, stored_spec
 from quorumlab.flows.terminal.experiments import show_list
 from quorumlab.flows.terminal.tables import at_a_glance
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.config.validation import ValidationConfig
+from quorumlab.sim_core.answers.failures import failures_of
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import (
     ConfigurationError,
     UserError,
     ValidationFailed,
     WorkspaceError,
 )
-from quorumlab.sim_core.findings.failures import failures_of
-from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
@@ -45,8 +42,9 @@ from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
+from quorumlab.sim_core.model_interface.registry import ABSENT
 from quorumlab.sim_core.model_interface.rules import CHAIN
-from quorumlab.sim_core.model_registry import ABSENT
+from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.records.checks import damaged_tables
@@ -54,6 +52,8 @@ from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.validation import ValidationConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_terminal, printable

@@ -27,7 +27,6 @@ from quorumlab.flows.slurm.allocation import executor_on_nodes, memory_of_the_jo
 from quorumlab.flows.slurm.array import submitted_array
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     FileWriteError,
     Interrupted,
@@ -42,6 +41,7 @@ from quorumlab.sim_core.ledger.location import remember_ledger
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs
 from quorumlab.sim_core.ledger.snapshot import offering_snapshot
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import (
     locked_for_this_host,
     waiting_for_other_hosts,

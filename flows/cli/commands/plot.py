@@ -10,23 +10,23 @@ from itertools import count
 from pathlib import Path
 from typing import TypeAlias
 
-from quorumlab.sim_core.analysis.frames import steps_in_parts
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.config.figures import STEP, Figure
+from quorumlab.sim_core.answers.of_study import figures_of, source_of, unused_titles, within
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.charts.sections import Chart, altair_of
-from quorumlab.sim_core.findings.charts.source_data import csv_of, csv_of_frames
-from quorumlab.sim_core.findings.figures.source import Source
-from quorumlab.sim_core.findings.figures.table import FigureTable
-from quorumlab.sim_core.findings.figures.tabulate import tables_of
-from quorumlab.sim_core.findings.figures.values import formula_of
-from quorumlab.sim_core.findings.of_study import figures_of, source_of, unused_titles, within
+from quorumlab.sim_core.figures.charts.sections import Chart, altair_of
+from quorumlab.sim_core.figures.charts.source_data import csv_of, csv_of_frames
+from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.tables.table import FigureTable
+from quorumlab.sim_core.figures.tables.tabulate import tables_of
+from quorumlab.sim_core.figures.tables.values import formula_of
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import stored_findings
-from quorumlab.sim_core.metrics.expressions import parse_expression
+from quorumlab.sim_core.results.frames import steps_in_parts
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.sim_core.runs.slices import conditions_of
+from quorumlab.sim_core.settings.figures import STEP, Figure
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.tables.points import is_step_column
@@ -212,8 +212,8 @@ def write_chart(chart: Plotted, file: Path) -> list[str]:
             *(f"warning: {each}" for each in drawn.warnings),
             f"caption: {as_plain(drawn.caption)}",
         ]
-    from quorumlab.sim_core.findings.charts.of_table import chart_of  # they are slow
-    from quorumlab.sim_core.findings.charts.theme import drawing_of
+    from quorumlab.sim_core.figures.charts.of_table import chart_of  # they are slow
+    from quorumlab.sim_core.figures.charts.theme import drawing_of
 
     chart = chart_of(chart) if isinstance(chart, list) else chart
     if suffix == ".csv":

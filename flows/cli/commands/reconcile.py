@@ -41,7 +41,6 @@ from quorumlab.flows.environment import prepare_environment, quiet_prefect_conso
 from quorumlab.flows.services.prefect_server import expect_server, use_server
 from quorumlab.flows.slurm.jobs import active_jobs
 from quorumlab.flows.stored_settings import stored_config, stored_experiment
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import (
     LedgerFailed,
     RunFailed,
@@ -59,6 +58,7 @@ from quorumlab.sim_core.ledger.run_queries import (
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import Break, verify_runs
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace import existing_workspace
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.messenger import end_left_runs

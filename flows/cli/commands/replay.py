@@ -29,7 +29,6 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.inspect import spec_of
 from quorumlab.flows.cli.commands.run import say_what_is_shared
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.earlier.seeding import has_no_binding, may_have_twin_streams
@@ -55,6 +54,7 @@ from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, i
 from quorumlab.sim_core.runs.same_run import Part, RunComparison, RunContent, compare_contents
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from quorumlab.sim_core.runs.small_files import StoredFile
+from quorumlab.sim_core.settings.ledger import DETAILS
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_terminal

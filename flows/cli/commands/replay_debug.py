@@ -26,15 +26,15 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.system.machine.processes import crash_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.frozen import moved_program, todays_version
-from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.pool import loaded_model_of
-from quorumlab.sim_core.user_models.process import DEFAULTS
-from quorumlab.sim_core.user_models.request import prepared_request
+from quorumlab.sim_core.user_models.process.handle import DEFAULTS
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.pool import loaded_model_of
+from quorumlab.sim_core.user_models.process.request import prepared_request
+from quorumlab.sim_core.user_models.reuse.frozen import moved_program, todays_version
 from quorumlab.sim_core.user_models.script.main_function import Found, Lines, MainFunction
 from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, spelling, written
-from quorumlab.sim_core.user_models.settings import ExternalSettings
-from quorumlab.sim_core.user_models.variables import NUMBA_THREADS
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
+from quorumlab.sim_core.user_models.settings.variables import NUMBA_THREADS
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import file_differences
 from quorumlab.tasks.execution.failures import can_debug

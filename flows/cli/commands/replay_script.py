@@ -14,16 +14,16 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.earlier.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
-from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.detection.detect import with_binding
-from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.pool import described, loaded_model_of
+from quorumlab.sim_core.user_models.binding.detect import with_binding
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.script.main_function import Found
 from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, script_of
-from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.delivery import is_delivered
 from quorumlab.sim_core.versions.fingerprints import code_cells, fingerprint
 from quorumlab.sim_core.versions.pending import DeliveryRecord

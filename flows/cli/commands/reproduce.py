@@ -45,10 +45,8 @@ from quorumlab.flows.archive import container, environment
 from quorumlab.flows.archive.container import CHECKSUMS, MANIFEST, UNPACKED, WORKSPACE, Manifest
 from quorumlab.flows.archive.repeating import Repetition, repeat, sample_of
 from quorumlab.flows.config.models import interpreter
-from quorumlab.sim_core.analysis.frames import steps_in_parts
-from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.answers.of_study import source_of
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.of_study import source_of
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -56,6 +54,8 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.methods.conclusion import stored_findings
+from quorumlab.sim_core.results.frames import steps_in_parts
+from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.same_run import Agreement
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace

@@ -31,7 +31,6 @@ from quorumlab.flows.failed_extension import SIZES, take_back
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.run_queries import HAS_FAILED, LACKS_RESULT, each_run, has_run
@@ -41,10 +40,11 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import continuation_of, method_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import (
     Workspace,
 )

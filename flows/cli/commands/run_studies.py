@@ -18,7 +18,6 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.job_choice import is_for_slurm
 from quorumlab.flows.launch import keeping_old, launch_study, prepare
 from quorumlab.flows.terminal.errors import show_error
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
     Interrupted,
@@ -28,6 +27,7 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed

@@ -7,5 +7,5 @@ them is saved. Every round's experiment stays until the user deletes it with `cl
 For example, the user saves `model.py` while a round is running. The round stops, since its results
 would be out of date, and the next round begins. This package does not decide which runs are
 simulated again: each round reuses stored runs as any command does
-(`sim_core/user_models/reuse.py`).
+(`sim_core/user_models/reuse/code_hash.py`).
 """

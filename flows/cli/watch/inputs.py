@@ -21,12 +21,12 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from quorumlab.flows.config.project_files import leaves
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
-from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.sim_core.versions.delivery import is_delivered
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.pending import DeliveryRecord

@@ -22,7 +22,7 @@ from quorumlab.flows.config.search_path import in_project, noting_files
 from quorumlab.flows.launch import keeping_old, launch_study
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import (
     ConfigurationError,
     Interrupted,
@@ -30,17 +30,17 @@ from quorumlab.sim_core.errors import (
     RunFailed,
     UserError,
 )
-from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.model import External
-from quorumlab.sim_core.user_models.pool import close_spares, expect_next_version
-from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.process.pool import close_spares, expect_next_version
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.store import forget_held
-from quorumlab.tasks.execution.process_executor import Preparation, spare_workers
+from quorumlab.tasks.executors.process_executor import Preparation, spare_workers
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.report.figure_functions import FUNCTIONS

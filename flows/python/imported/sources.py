@@ -14,7 +14,7 @@ from types import CodeType, ModuleType
 from typing import TypeGuard
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
+from quorumlab.sim_core.model_process.protocol import is_own_file
 
 FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef
 DEFINITIONS = *FUNCTIONS, ast.ClassDef

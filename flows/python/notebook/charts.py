@@ -8,7 +8,7 @@ from typing import Any
 import altair as alt
 
 from quorumlab.flows.python.notebook.kernel import is_in_kernel
-from quorumlab.sim_core.findings.charts.theme import CONFIG, without_row_limit
+from quorumlab.sim_core.figures.charts.theme import CONFIG, without_row_limit
 
 DESCRIPTION = "Results of a quorumlab experiment"
 RENDERER = "quorumlab"

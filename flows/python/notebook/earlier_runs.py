@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from quorumlab.flows.python.notebook.module_parts import ABOUT_EXISTING
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.sim_core.user_models.settings import name_of
+from quorumlab.sim_core.user_models.settings.external import name_of
 from quorumlab.sim_core.versions.store import VersionStore, version_of
 
 ABOUT_TOP_LEVEL = "# The top level of a script, without the code that starts its experiments."

@@ -67,8 +67,8 @@ from quorumlab.flows.python.notebook.repeatable import (
 )
 from quorumlab.flows.python.notebook.script import Script, statements_in
 from quorumlab.flows.python.notebook.set_up import IMMUTABLE, ONLY_MESSAGES, SetUp
-from quorumlab.sim_core.user_models.model_process.calling.facts import SETUP_METHODS
-from quorumlab.sim_core.user_models.model_process.calling.unstepped import RUN_METHODS
+from quorumlab.sim_core.model_process.calling.facts import SETUP_METHODS
+from quorumlab.sim_core.model_process.calling.unstepped import RUN_METHODS
 
 ARGUMENTS = frozenset({"argv", "parse_args", "parse_known_args", "docopt"})
 """Names which show that a script reads its command line. A run does not have that command line."""

@@ -38,8 +38,8 @@ from quorumlab.flows.python.notebook.cells import Cells, is_source_of
 from quorumlab.flows.python.notebook.lookups import iterated_by, root_of, value_at
 from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from quorumlab.flows.python.notebook.set_up import CHANGING_METHODS, SetUp
+from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 
 OWN_OBJECT = ("self", "cls")
 

@@ -56,12 +56,12 @@ from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from quorumlab.flows.python.notebook.set_up import SetUp
 from quorumlab.flows.python.notebook.values import copying_iterators
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.locks import lock, open_to_lock, unlock
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
-from quorumlab.sim_core.user_models.secret_values import LONG_KEY, Secrets
+from quorumlab.sim_core.user_models.settings.secret_values import LONG_KEY, Secrets
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 from quorumlab.sim_core.versions.freeze import FROM_CELLS
 

@@ -14,8 +14,8 @@ from rich.console import Console
 from quorumlab.flows.python.notebook.kernel import running_shell
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.terminal.tables import at_a_glance
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.templates import template

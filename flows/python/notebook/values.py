@@ -57,8 +57,8 @@ from quorumlab.flows.python.notebook.module_parts import (
     source_of,
 )
 from quorumlab.flows.python.notebook.outline import outline
+from quorumlab.sim_core.model_process.checkpoints.iterators import ITERATOR_REDUCERS
 from quorumlab.sim_core.system.folders.project import project_folder
-from quorumlab.sim_core.user_models.model_process.checkpoints.iterators import ITERATOR_REDUCERS
 
 MAX_READABLE = 1_000
 """The maximum length of arrays and bytes that are written as literals. Longer ones are

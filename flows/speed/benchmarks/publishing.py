@@ -11,8 +11,8 @@ from rich.text import Text
 
 from quorumlab.flows.speed.benchmarks.measuring import PROGRAM_FIGURES
 from quorumlab.flows.speed.benchmarks.reports import FOLDER, write_report
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.text.escaping import for_markdown, for_mlflow, for_terminal
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, optional_files, user_name

@@ -12,8 +12,8 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.flows.speed.benchmarks.measuring import Case
-from quorumlab.sim_core.analysis.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.errors import DataError, UserError
+from quorumlab.sim_core.inference.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import csv_text, for_json
 

@@ -10,12 +10,12 @@ from collections.abc import Iterator
 
 from quorumlab.flows.speed.estimates.storage import store_copies, temporary_ledger
 from quorumlab.flows.speed.estimates.trial import TriedRun
-from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.fit import Fit
 from quorumlab.sim_core.methods.calibration.rounds import check_data
 from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.settings import ExperimentConfig
 
 
 def notes_on_data(config: ExperimentConfig, trial: TriedRun) -> Iterator[Note]:

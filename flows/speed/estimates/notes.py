@@ -9,7 +9,7 @@ from contextlib import suppress
 from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.model_interface.capabilities import Rehearsing
 from quorumlab.sim_core.model_interface.model import Note
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.schema import ModelSettings
 
 MAX_RUN_SECONDS = 2.0

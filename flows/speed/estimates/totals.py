@@ -17,16 +17,16 @@ from numpy.typing import NDArray
 from quorumlab.flows.speed.benchmarks.samples import seconds_of
 from quorumlab.flows.speed.estimates.storage import Stored
 from quorumlab.flows.speed.estimates.trial import TriedRun
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.methods.planner import POINT_MB, RUN_MB
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.batch import may_share_steps, prefix_groups, shared_steps
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
-from quorumlab.tasks.execution.capacity import n_workers
-from quorumlab.tasks.execution.open_executor import worth_starting
+from quorumlab.tasks.executors.capacity import n_workers
+from quorumlab.tasks.executors.open_executor import worth_starting
 
 
 class Cost(NamedTuple):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from quorumlab.sim_core.metrics.meanings import Direction, Metric
+from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
 
 HIGHER, LOWER, NEITHER = Direction
 share = partial(Metric, is_share=True)

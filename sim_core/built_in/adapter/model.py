@@ -21,7 +21,6 @@ from quorumlab.sim_core.built_in.engine.entries import (
 )
 from quorumlab.sim_core.built_in.engine.plugins import PLUGINS
 from quorumlab.sim_core.built_in.engine.settings import InterventionConfig, NetworkConfig
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.capabilities import (
@@ -42,6 +41,7 @@ from quorumlab.sim_core.model_interface.simulation import (
     Progress,
     Replicate,
 )
+from quorumlab.sim_core.settings import ExperimentConfig
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.config.factors import DIGITS, DRAWN_DIGITS, Distribution, Factor, Range
+from quorumlab.sim_core.settings.factors import DIGITS, DRAWN_DIGITS, Distribution, Factor, Range
 
 
 class _Range(Range):

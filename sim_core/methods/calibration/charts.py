@@ -11,11 +11,11 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.config.factors import Factor, values_at
-from quorumlab.sim_core.findings.charts.sections import Section
-from quorumlab.sim_core.findings.charts.theme import GREY, INK
-from quorumlab.sim_core.findings.colours import BLUE
+from quorumlab.sim_core.figures.charts.sections import Section
+from quorumlab.sim_core.figures.charts.theme import GREY, INK
+from quorumlab.sim_core.figures.colours import BLUE
 from quorumlab.sim_core.methods.calibration.findings import Calibration, Estimate, short
+from quorumlab.sim_core.settings.factors import Factor, values_at
 
 MAX_SERIES = 6
 MAX_ROWS = 20

@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.methods.calibration.calendars import (
     counted_on,
@@ -20,6 +19,7 @@ from quorumlab.sim_core.methods.calibration.calendars import (
     unit_of,
 )
 from quorumlab.sim_core.methods.calibration.names import column_of
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.dates import are_dates, dates_of
 from quorumlab.sim_core.tables.numbers import numbers_of

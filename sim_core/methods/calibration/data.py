@@ -7,8 +7,6 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from quorumlab.sim_core.config.calibrate import EVERY_METRIC, CalibrateConfig, Observation, Observed
-from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.methods.calibration.clock import clock_of
 from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
@@ -22,6 +20,13 @@ from quorumlab.sim_core.methods.calibration.rows import (
     with_a_row_per_time,
 )
 from quorumlab.sim_core.methods.calibration.times import Times, times_of
+from quorumlab.sim_core.settings.calibrate import (
+    EVERY_METRIC,
+    CalibrateConfig,
+    Observation,
+    Observed,
+)
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.numbers import (
     decimal_signs,

@@ -10,14 +10,14 @@ import numpy as np
 from scipy.special import ndtr
 from scipy.stats import rankdata
 
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
-from quorumlab.sim_core.config.factors import Factor
+from quorumlab.sim_core.inference.formatting import percent, plain, some
 from quorumlab.sim_core.methods.calibration import approximate
 from quorumlab.sim_core.methods.calibration.findings import short
 from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
 from quorumlab.sim_core.methods.calibration.noise import NoiseModel
 from quorumlab.sim_core.methods.calibration.sampler import FEWEST_DRAWS, Posterior
 from quorumlab.sim_core.methods.calibration.weights import Array, Indices, have_values
+from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.text.doubts import Doubt
 
 RARE = 0.002

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.formatting import digits_of, percent, plain, some
-from quorumlab.sim_core.config.factors import Factor
+from quorumlab.sim_core.inference.formatting import digits_of, percent, plain, some
+from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.text.doubts import Doubt
 
 HEADS = ("parameter", "mean", "95 % interval", "prior's 95 % range")

@@ -17,13 +17,13 @@ import numpy as np
 from scipy.special import ndtr
 from threadpoolctl import threadpool_limits
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation
-from quorumlab.sim_core.config.factors import DRAWN_DIGITS, Factor, Range, values_at
 from quorumlab.sim_core.ledger.earlier.rounding import as_released
 from quorumlab.sim_core.methods.calibration.noise import noise_model
 from quorumlab.sim_core.methods.calibration.proposals import Proposal
 from quorumlab.sim_core.methods.calibration.sampler import N_TWINS, Posterior, Sampler
 from quorumlab.sim_core.methods.calibration.weights import Array, Indices, have_values
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig, Observation
+from quorumlab.sim_core.settings.factors import DRAWN_DIGITS, Factor, Range, values_at
 
 MOST_FRESH_RUNS = 200
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NoReturn
 
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.uncertainty.inputs import factor_in_words
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.method import CalibrationMethod
 from quorumlab.sim_core.methods.continuation import Continuation
@@ -15,6 +13,8 @@ from quorumlab.sim_core.methods.narrator import Narrator
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.uncertainty.inputs import factor_in_words
 
 
 class CalibrationPlanner(Planner):

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Generator, Sequence
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
-from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
-from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.base import STEPS, Method, Traits
 from quorumlab.sim_core.methods.calibration.priors import first_draw
 from quorumlab.sim_core.methods.calibration.wording import CALIBRATION, POSTERIOR, findings_of_fit
 from quorumlab.sim_core.methods.history import History, Round
-from quorumlab.sim_core.metrics.names import COST
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.calibrate import N_TRIAL_RUNS
+from quorumlab.sim_core.settings.metrics.names import COST
 
 
 class CalibrationMethod(Method):

@@ -10,10 +10,10 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import gammaln, ndtr, xlog1py, xlogy
 
-from quorumlab.sim_core.config.calibrate import EVERY_METRIC, Noise, Observation
-from quorumlab.sim_core.config.factors import Distribution, Factor, values_at
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.weights import Array, Indices, normalised
+from quorumlab.sim_core.settings.calibrate import EVERY_METRIC, Noise, Observation
+from quorumlab.sim_core.settings.factors import Distribution, Factor, values_at
 from quorumlab.sim_core.text.messages import expect_known
 
 TINY = 1e-9

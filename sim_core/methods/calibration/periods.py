@@ -15,10 +15,10 @@ from itertools import pairwise
 
 import numpy as np
 
-from quorumlab.sim_core.config.calibrate import EVERY_METRIC, CalibrateConfig, Observation
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.times import Times
 from quorumlab.sim_core.methods.calibration.weights import Array
+from quorumlab.sim_core.settings.calibrate import EVERY_METRIC, CalibrateConfig, Observation
 
 COUNTS = ("poisson", "negative_binomial")
 FEWEST_RISING = 5

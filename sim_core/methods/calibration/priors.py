@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.factors import values_at
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_registry import expect_metrics
+from quorumlab.sim_core.model_interface.registry import expect_metrics
 from quorumlab.sim_core.runs.draws import Drawn, check_draws
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.factors import values_at
 
 ENDS = (0.001, 0.999)
 """The model's settings must allow a prior's values between these quantiles."""

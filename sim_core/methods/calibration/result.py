@@ -10,7 +10,6 @@ from typing import Any
 import numpy as np
 from threadpoolctl import threadpool_limits
 
-from quorumlab.sim_core.config.factors import CENTRAL, Factor, values_at
 from quorumlab.sim_core.methods.calibration import doubts
 from quorumlab.sim_core.methods.calibration.findings import (
     Calibration,
@@ -20,6 +19,7 @@ from quorumlab.sim_core.methods.calibration.findings import (
 )
 from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
 from quorumlab.sim_core.methods.calibration.weights import Array, Flags, have_values
+from quorumlab.sim_core.settings.factors import CENTRAL, Factor, values_at
 from quorumlab.sim_core.text.doubts import Doubt
 
 IMAGINED = 2_000

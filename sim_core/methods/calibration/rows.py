@@ -11,10 +11,10 @@ from dataclasses import dataclass, replace
 
 import pandas as pd
 
-from quorumlab.sim_core.config.calibrate import Observation
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.calendars import unit_of
 from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
+from quorumlab.sim_core.settings.calibrate import Observation
 from quorumlab.sim_core.tables import layouts
 from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.dates import MONTHS, are_dates

@@ -6,16 +6,6 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.series import (
-    expect_named,
-    length_of,
-    series_of,
-    stored_series,
-    with_expressions,
-)
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.calibrate import Observation
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -26,7 +16,17 @@ from quorumlab.sim_core.methods.calibration.periods import Reader
 from quorumlab.sim_core.methods.calibration.result import calibration_of
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.methods.history import memory_of
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.series import (
+    expect_named,
+    length_of,
+    series_of,
+    stored_series,
+    with_expressions,
+)
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.calibrate import Observation
 from quorumlab.sim_core.text.messages import expect_known
 
 PLACE = "calibrate.data"

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig, SeriesKind
-from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.clock import Clock
 from quorumlab.sim_core.methods.calibration.weights import Array
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig, SeriesKind
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.dates import dates_of
 from quorumlab.sim_core.text.messages import shown
 

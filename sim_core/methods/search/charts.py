@@ -7,9 +7,9 @@ from typing import Any
 import altair as alt
 import pandas as pd
 
-from quorumlab.sim_core.findings.charts.theme import GREY
-from quorumlab.sim_core.findings.colours import BLUE, GREEN, ORANGE
-from quorumlab.sim_core.findings.figures.axes import metric_label
+from quorumlab.sim_core.figures.charts.theme import GREY
+from quorumlab.sim_core.figures.colours import BLUE, GREEN, ORANGE
+from quorumlab.sim_core.figures.tables.axes import metric_label
 from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.methods.search.trials import best_so_far
 from quorumlab.sim_core.text.messages import counted

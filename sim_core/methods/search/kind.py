@@ -6,11 +6,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.methods.chosen_points import ChosenPointsContinuation, ChosenPointsPlanner
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.history import History
@@ -22,12 +20,14 @@ from quorumlab.sim_core.methods.search.trials import aim_of
 from quorumlab.sim_core.methods.search.wording import (
     progress_line,
 )
-from quorumlab.sim_core.metrics.meanings import directed
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.registry import load_model
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.schema import dump_for_key
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metrics.meanings import directed
 
 
 class SearchPlanner(ChosenPointsPlanner):

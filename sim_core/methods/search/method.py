@@ -6,13 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.statements import Answer
-from quorumlab.sim_core.analysis.frames import StepsOf
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.findings.charts.sections import Section
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.figures.charts.sections import Section
+from quorumlab.sim_core.inference.statements import Answer
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.search.points import Search
@@ -30,9 +28,11 @@ from quorumlab.sim_core.methods.search.wording import (
     on_search,
     search_answer,
 )
-from quorumlab.sim_core.metrics.names import COST
+from quorumlab.sim_core.results.frames import StepsOf
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metrics.names import COST
 
 MAY_CHANGE = {"trials", "batch", "confirm", "choices"}
 """Keys of `optimise` that are not part of a generated name."""

@@ -6,17 +6,17 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.config.factors import bounded
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
 from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_of
-from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, only_following, with_derived
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at, with_given
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.factors import bounded
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.messages import expect_known
 
 PLACE = "optimise.factors"

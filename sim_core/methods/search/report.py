@@ -7,15 +7,10 @@ from dataclasses import asdict, dataclass, replace
 from operator import attrgetter
 from typing import Any
 
-from quorumlab.sim_core.analysis.chance import uses_no_randomness
-from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, Verdict
-from quorumlab.sim_core.analysis.intervals import Interval, in_words, interval, is_binary_metric
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.survivors import lost_runs
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.formatting import plain
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict
 from quorumlab.sim_core.methods.search.trials import (
     Aim,
     Trial,
@@ -23,7 +18,12 @@ from quorumlab.sim_core.methods.search.trials import (
     best_so_far,
     best_trial,
 )
-from quorumlab.sim_core.metrics.names import under_own_names
+from quorumlab.sim_core.results.chance import uses_no_randomness
+from quorumlab.sim_core.results.intervals import Interval, in_words, interval, is_binary_metric
+from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.results.survivors import lost_runs
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metrics.names import under_own_names
 from quorumlab.sim_core.text.messages import counted
 
 MIN_FRESH = 5

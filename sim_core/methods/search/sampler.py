@@ -27,11 +27,11 @@ from typing import Any, Literal
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.designs import draw_unit_cube
-from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.config.factors import Bounded, Range, values_at
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.search.trials import Aim, Row, Trial
+from quorumlab.sim_core.runs.designs import draw_unit_cube
+from quorumlab.sim_core.settings.design import SampledDesign
+from quorumlab.sim_core.settings.factors import Bounded, Range, values_at
 
 MAX_LISTED = 100_000
 """Discrete spaces up to this size are enumerated to find untried rows."""

@@ -7,15 +7,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.intervals import Interval, interval, is_binary_metric
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.metrics import CONSTRAINT
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric, directed
+from quorumlab.sim_core.inference.formatting import plain
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
-from quorumlab.sim_core.model_registry import expect_metrics, load_model
+from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
+from quorumlab.sim_core.results.intervals import Interval, interval, is_binary_metric
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metric_settings import CONSTRAINT
+from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
 from quorumlab.sim_core.text.messages import shown
 
 Row = tuple[Any, ...]

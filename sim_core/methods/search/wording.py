@@ -4,24 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from quorumlab.sim_core.analysis.comparison.factors import Factor, factors_of_runs
-from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
-from quorumlab.sim_core.analysis.intervals import in_words
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.point_tables import settings_in_words
-from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words
-from quorumlab.sim_core.findings.tables import ReportTable, Row
-from quorumlab.sim_core.findings.terms import (
+from quorumlab.sim_core.answers.point_tables import settings_in_words
+from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.terms import (
     factor_term,
     result_term,
     value_term,
 )
+from quorumlab.sim_core.inference.factors import Factor, factors_of_runs
+from quorumlab.sim_core.inference.formatting import plain
+from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.search.report import Optimisation, verdict
 from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
+from quorumlab.sim_core.results.intervals import in_words
 from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.prose import Cited, Sentence, factors_in_words
 from quorumlab.sim_core.text.messages import counted, joined
 
 MAX_ROWS = 10

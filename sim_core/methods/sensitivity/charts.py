@@ -7,11 +7,11 @@ from collections.abc import Iterator
 import altair as alt
 import pandas as pd
 
-from quorumlab.sim_core.findings.charts.gallery import MAX_METRICS
-from quorumlab.sim_core.findings.charts.sections import Section
-from quorumlab.sim_core.findings.charts.theme import INK
-from quorumlab.sim_core.findings.colours import BLUE, SKY
-from quorumlab.sim_core.findings.figures.axes import metric_label
+from quorumlab.sim_core.figures.charts.gallery import MAX_METRICS
+from quorumlab.sim_core.figures.charts.sections import Section
+from quorumlab.sim_core.figures.charts.theme import INK
+from quorumlab.sim_core.figures.colours import BLUE, SKY
+from quorumlab.sim_core.figures.tables.axes import metric_label
 from quorumlab.sim_core.methods.sensitivity.indices import Estimate
 from quorumlab.sim_core.methods.sensitivity.stored import (
     Factors,
@@ -19,7 +19,7 @@ from quorumlab.sim_core.methods.sensitivity.stored import (
     by_importance,
     main_figure,
 )
-from quorumlab.sim_core.metrics.meanings import Meanings, Metric
+from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 
 ROW = 30
 MAX_ROWS = 20

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_inputs import SENSITIVITY
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_inputs import SENSITIVITY
+from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.sensitivity.method import SensitivityMethod
 from quorumlab.sim_core.methods.sweep.kind import SweepContinuation, SweepQuestions
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.settings.metrics.meanings import directed
 
 
 class SensitivityContinuation(SweepContinuation):

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.frames import StepsOf
-from quorumlab.sim_core.analysis.records import metric_names
+from quorumlab.sim_core.answers.findings import Findings, NextStep
+from quorumlab.sim_core.answers.of_inputs import SENSITIVITY
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.charts.sections import Section
-from quorumlab.sim_core.findings.findings import Findings, NextStep
-from quorumlab.sim_core.findings.of_inputs import SENSITIVITY
+from quorumlab.sim_core.figures.charts.sections import Section
+from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.results.frames import StepsOf
+from quorumlab.sim_core.results.records import metric_names
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.doubts import Doubt
 
 

@@ -11,13 +11,8 @@ from typing import Any
 
 import pandas as pd
 
-from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.designs import Design, make_design
-from quorumlab.sim_core.analysis.factor_names import PLAIN_NAMES, FactorNames, names_of
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.inference.formatting import plain
 from quorumlab.sim_core.ledger.earlier.rounding import as_released
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -30,8 +25,13 @@ from quorumlab.sim_core.methods.sensitivity.indices import (
     sobol_indices,
     split_variance,
 )
+from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
+from quorumlab.sim_core.results.records import RunRecord, metric_names
+from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
+from quorumlab.sim_core.runs.designs import Design, make_design
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
 

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
-from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
-from quorumlab.sim_core.findings.prose import Cited, Sentence
-from quorumlab.sim_core.findings.tables import ReportTable, Row
-from quorumlab.sim_core.findings.terms import (
+from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.answers.terms import (
     factor_term,
     phrase,
     result_term,
 )
+from quorumlab.sim_core.inference.formatting import percent, plain, some
+from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.sensitivity.stored import (
     HEADINGS,
     Sensitivity,
@@ -22,6 +21,7 @@ from quorumlab.sim_core.methods.sensitivity.stored import (
     main_figure,
     withheld,
 )
+from quorumlab.sim_core.settings.prose import Cited, Sentence
 
 MAX_METRICS = 4
 MAX_FACTORS = 4

@@ -6,8 +6,8 @@ import math
 import shlex
 from collections.abc import Iterator
 
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
-from quorumlab.sim_core.findings.findings import NextStep
+from quorumlab.sim_core.answers.findings import NextStep
+from quorumlab.sim_core.inference.sweeps.effect import Sweep
 
 
 def closer_look(sweep: Sweep, command: str) -> Iterator[NextStep]:

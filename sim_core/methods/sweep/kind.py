@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.analysis.comparison.factors import points_of
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.report import effects_alone
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
-from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.findings.of_points import FEW_ROWS
-from quorumlab.sim_core.findings.point_tables import main_means
-from quorumlab.sim_core.findings.sweep_tables import glance_at
-from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.answers.of_points import FEW_ROWS
+from quorumlab.sim_core.answers.point_tables import main_means
+from quorumlab.sim_core.answers.sweep_tables import glance_at
+from quorumlab.sim_core.answers.tables import ReportTable
+from quorumlab.sim_core.inference.factors import points_of
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.report import effects_alone
+from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.results.records import metric_names
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.design import SampledDesign
+from quorumlab.sim_core.settings.metrics.meanings import directed
 
 
 class SweepContinuation(Continuation):

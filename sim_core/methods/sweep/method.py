@@ -7,30 +7,30 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.answer import answer_of
-from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
-from quorumlab.sim_core.analysis.frames import StepsOf
-from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.findings.charts.sections import Section
-from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep
-from quorumlab.sim_core.findings.of_points import (
+from quorumlab.sim_core.answers.findings import Charts, Findings, NextStep
+from quorumlab.sim_core.answers.of_points import (
     compared,
     findings_of_points,
     of_slice,
 )
-from quorumlab.sim_core.findings.point_tables import main_means
+from quorumlab.sim_core.answers.point_tables import main_means
+from quorumlab.sim_core.figures.charts.sections import Section
+from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.closer import closer_look
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.results.frames import StepsOf
+from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.design import SampledDesign
+from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.system.machine import shell
 
 MAX_COMPARISONS = 2_000
@@ -186,7 +186,7 @@ class SweepMethod(Method):
 
 def _over_factors(found: Findings, metrics: Sequence[str], _: StepsOf) -> Iterator[Section]:
     """Yield the charts of a sampled design, whose points are known by their values alone."""
-    from quorumlab.sim_core.findings.charts.factors import factor_charts  # slow
+    from quorumlab.sim_core.figures.charts.factors import factor_charts  # slow
 
     if found.views is not None:
         sweep = found.comparison.sweep if found.comparison else None
@@ -194,7 +194,7 @@ def _over_factors(found: Findings, metrics: Sequence[str], _: StepsOf) -> Iterat
 
 
 def _with_agents(charts: Charts, so_far: History, steps_of: StepsOf) -> Iterator[Section]:
-    from quorumlab.sim_core.findings.charts.agents import agent_charts  # slow
+    from quorumlab.sim_core.figures.charts.agents import agent_charts  # slow
 
     yield from charts(steps_of)
     yield "Agents", agent_charts(so_far.ledger.workspace, so_far.records)

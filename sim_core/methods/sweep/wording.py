@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.differences import SignificanceTest
-from quorumlab.sim_core.analysis.comparison.factors import Factor
-from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.comparison.formatting import percent
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
-from quorumlab.sim_core.analysis.comparison.sweeps.sentences import on_response
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.config.factors import Distribution, bounded
-from quorumlab.sim_core.findings.prose import (
+from quorumlab.sim_core.inference.differences import SignificanceTest
+from quorumlab.sim_core.inference.factors import Factor
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.formatting import percent
+from quorumlab.sim_core.inference.sweeps.effect import Sweep
+from quorumlab.sim_core.inference.sweeps.sentences import on_response
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.design import SampledDesign
+from quorumlab.sim_core.settings.factors import Distribution, bounded
+from quorumlab.sim_core.settings.prose import (
     Cited,
     Sentence,
     equations,
@@ -22,7 +23,6 @@ from quorumlab.sim_core.findings.prose import (
     span_of,
     values_as_text,
 )
-from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.text.messages import MAX_NAMED, joined
 
 SAMPLES = {

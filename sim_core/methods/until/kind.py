@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.methods.kind import Kind
@@ -15,6 +14,7 @@ from quorumlab.sim_core.methods.until.method import UntilMethod
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.settings import ExperimentConfig
 
 
 class UntilPlanner(Planner):

@@ -6,18 +6,18 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.prose import Cited, Sentence
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.until.stopping import Stop, counts_so_far, stops_of
 from quorumlab.sim_core.methods.wording import on_replicates
-from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
-from quorumlab.sim_core.model_registry import expect_metrics, load_model
+from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed
+from quorumlab.sim_core.settings.prose import Cited, Sentence
 from quorumlab.sim_core.text.messages import joined
 
 

@@ -2,7 +2,7 @@
 
 There are two rules. With a target width, a point gets further batches of replicates until the 95 %
 interval of each metric is narrow enough, or until it has the maximum. With `best`, a point gets them
-while it can still be the best one (`sim_core.analysis.selection`).
+while it can still be the best one (`sim_core.inference.selection`).
 
 For example, take batches of 10, `half_width=0.5`, and a metric with a standard deviation of 1. The
 half-width is about 0.72 after 10 replicates and 0.47 after 20, so the point stops at 20.
@@ -21,13 +21,13 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from quorumlab.sim_core.analysis.events import ROUNDING, are_many
-from quorumlab.sim_core.analysis.intervals import Interval, finished_metrics, interval
-from quorumlab.sim_core.analysis.metric_columns import RunMetrics
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.selection import Race, Selection, race_of, select_best
-from quorumlab.sim_core.config.design import UntilConfig
-from quorumlab.sim_core.metrics.meanings import Direction, directed
+from quorumlab.sim_core.inference.selection import Race, Selection, race_of, select_best
+from quorumlab.sim_core.results.events import ROUNDING, are_many
+from quorumlab.sim_core.results.intervals import Interval, finished_metrics, interval
+from quorumlab.sim_core.results.metric_columns import RunMetrics
+from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.settings.design import UntilConfig
+from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
 
 
 @dataclass(frozen=True)

@@ -12,8 +12,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.metrics.names import PREFIX
 from quorumlab.sim_core.runs.records.stored import OF_THE_RUN, Description
+from quorumlab.sim_core.settings.metrics.names import PREFIX
 
 TYPES = {
     "int": pa.int64(),

@@ -1,4 +1,4 @@
-"""The client of a fork server. `user_models/model_process/fork_server.py` explains both sides."""
+"""The client of a fork server. `model_process/fork_server.py` explains both sides."""
 
 from __future__ import annotations
 

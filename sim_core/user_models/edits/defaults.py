@@ -10,10 +10,10 @@ import json
 from collections.abc import Container, Mapping
 from typing import Any
 
+from quorumlab.sim_core.model_process.calling.arguments import is_plain
+from quorumlab.sim_core.model_process.nested import key_text
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.sim_core.user_models.model_process.calling.arguments import is_plain
-from quorumlab.sim_core.user_models.model_process.nested import key_text
-from quorumlab.sim_core.user_models.secret_values import is_secret
+from quorumlab.sim_core.user_models.settings.secret_values import is_secret
 
 Path = tuple[str, ...]
 Values = dict[str, Any]

@@ -7,11 +7,11 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_process.calling.arguments import converted
+from quorumlab.sim_core.model_process.nested import NUMBER_KEYS, REPLACE, key_text
 from quorumlab.sim_core.text.messages import expect_known, shortened
 from quorumlab.sim_core.user_models.edits.defaults import Path, Values, split
 from quorumlab.sim_core.user_models.edits.text import Text
-from quorumlab.sim_core.user_models.model_process.calling.arguments import converted
-from quorumlab.sim_core.user_models.model_process.nested import NUMBER_KEYS, REPLACE, key_text
 
 MARKERS = (REPLACE, NUMBER_KEYS)
 USE_TEMPLATE = "write {{NAME}} where a value goes, and set templates=[FILE]"

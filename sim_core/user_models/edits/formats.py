@@ -8,6 +8,8 @@ from collections.abc import Callable
 from pathlib import PurePath
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_process.calling.constants import find_constants
+from quorumlab.sim_core.model_process.protocol import Unusable
 from quorumlab.sim_core.text.decoding import NotUtf8
 from quorumlab.sim_core.user_models.edits.document import Document, unreadable
 from quorumlab.sim_core.user_models.edits.ini_file import IniFile
@@ -15,8 +17,6 @@ from quorumlab.sim_core.user_models.edits.json_file import JsonFile
 from quorumlab.sim_core.user_models.edits.python_source import PythonSource
 from quorumlab.sim_core.user_models.edits.toml_file import TomlFile
 from quorumlab.sim_core.user_models.edits.yaml_file import YamlFile
-from quorumlab.sim_core.user_models.model_process.calling.constants import find_constants
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
 
 
 def _python_file(name: str, content: bytes) -> Document:

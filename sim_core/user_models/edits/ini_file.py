@@ -24,7 +24,7 @@ from quorumlab.sim_core.user_models.edits.document import (
     without_markers,
 )
 from quorumlab.sim_core.user_models.edits.text import decoded, spliced
-from quorumlab.sim_core.user_models.secret_values import is_secret
+from quorumlab.sim_core.user_models.settings.secret_values import is_secret
 
 LINE = re.compile(r"(?m)(?:^|(?<=\r))([ \t]*)([^\s#;][^\r\n]*)")
 SECTION = re.compile(r"\[(.+?)\]\s*(?:[#;].*)?")

@@ -6,6 +6,7 @@ import json
 import re
 from typing import Any
 
+from quorumlab.sim_core.model_process.protocol import valid_json
 from quorumlab.sim_core.text.infinity import has_nan
 from quorumlab.sim_core.user_models.edits.defaults import Path
 from quorumlab.sim_core.user_models.edits.document import (
@@ -15,7 +16,6 @@ from quorumlab.sim_core.user_models.edits.document import (
     without_markers,
 )
 from quorumlab.sim_core.user_models.edits.text import decoded, spliced
-from quorumlab.sim_core.user_models.model_process.protocol import valid_json
 
 DECODER = json.JSONDecoder()
 TOKEN = re.compile(r"[^\s,:]")

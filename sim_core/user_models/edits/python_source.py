@@ -11,12 +11,12 @@ import math
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from quorumlab.sim_core.model_process.calling.arguments import converted
+from quorumlab.sim_core.model_process.calling.literals import Parsed, items_of
+from quorumlab.sim_core.model_process.nested import REPLACE, key_text
 from quorumlab.sim_core.user_models.edits.defaults import Path, Values
 from quorumlab.sim_core.user_models.edits.document import Document, Edits, is_same
 from quorumlab.sim_core.user_models.edits.text import Text, spliced
-from quorumlab.sim_core.user_models.model_process.calling.arguments import converted
-from quorumlab.sim_core.user_models.model_process.calling.literals import Parsed, items_of
-from quorumlab.sim_core.user_models.model_process.nested import REPLACE, key_text
 
 COMPUTED = object()
 

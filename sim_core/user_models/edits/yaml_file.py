@@ -23,6 +23,7 @@ from typing import Any, NamedTuple
 
 import yaml  # type: ignore[import-untyped]
 
+from quorumlab.sim_core.model_process.nested import key_text
 from quorumlab.sim_core.user_models.edits.defaults import Path
 from quorumlab.sim_core.user_models.edits.document import (
     USE_TEMPLATE,
@@ -31,7 +32,6 @@ from quorumlab.sim_core.user_models.edits.document import (
     unreadable,
 )
 from quorumlab.sim_core.user_models.edits.text import decoded, spliced
-from quorumlab.sim_core.user_models.model_process.nested import key_text
 
 STANDARD = "tag:yaml.org,2002:"
 MERGE = f"{STANDARD}merge"

@@ -27,13 +27,13 @@ from textwrap import indent
 from types import ModuleType
 from typing import NamedTuple
 
-from quorumlab.sim_core.user_models.model_process import command_seeds, hooks, protocol, seed_calls
-from quorumlab.sim_core.user_models.model_process.calling import (
+from quorumlab.sim_core.model_process import command_seeds, hooks, protocol, seed_calls
+from quorumlab.sim_core.model_process.calling import (
     intervention,
     named_modules,
     reporters,
 )
-from quorumlab.sim_core.user_models.model_process.reading import (
+from quorumlab.sim_core.model_process.reading import (
     cell_rules,
     parquet,
     report,

@@ -25,20 +25,20 @@ import math
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+from quorumlab.sim_core.model_process.calling.arguments import EMPTY, converted
+from quorumlab.sim_core.model_process.calling.intervention import assignments
+from quorumlab.sim_core.model_process.calling.seeds import PLAIN
+from quorumlab.sim_core.model_process.commands import command_of
+from quorumlab.sim_core.model_process.generators import derived_seed
+from quorumlab.sim_core.model_process.messages import Request
+from quorumlab.sim_core.model_process.program_lines import REQUEST_KEYS
+from quorumlab.sim_core.model_process.protocol import END_FLAGS, RETURNED, Values
+from quorumlab.sim_core.model_process.seed_calls import WATCHED
 from quorumlab.sim_core.text.infinity import as_literal
-from quorumlab.sim_core.user_models.binding import Binding
-from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.arguments import EMPTY, converted
-from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
-from quorumlab.sim_core.user_models.model_process.calling.seeds import PLAIN
-from quorumlab.sim_core.user_models.model_process.commands import command_of
-from quorumlab.sim_core.user_models.model_process.generators import derived_seed
-from quorumlab.sim_core.user_models.model_process.messages import Request
-from quorumlab.sim_core.user_models.model_process.program_lines import REQUEST_KEYS
-from quorumlab.sim_core.user_models.model_process.protocol import END_FLAGS, RETURNED, Values
-from quorumlab.sim_core.user_models.model_process.seed_calls import WATCHED
-from quorumlab.sim_core.user_models.request import binding_of
-from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.request import binding_of
+from quorumlab.sim_core.user_models.settings.binding import Binding
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 
 Lines = Iterator[str]
 MAX_REPORTED_STEPS = 200

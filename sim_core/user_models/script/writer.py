@@ -9,14 +9,14 @@ from functools import partial
 from pathlib import Path
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.model_process.generators import derived_seed
+from quorumlab.sim_core.model_process.messages import Request, Response
+from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.generators import derived_seed
-from quorumlab.sim_core.user_models.model_process.messages import Request, Response
-from quorumlab.sim_core.user_models.model_process.protocol import Values
-from quorumlab.sim_core.user_models.process import DEFAULTS
-from quorumlab.sim_core.user_models.request import (
+from quorumlab.sim_core.user_models.process.handle import DEFAULTS
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.request import (
     binding_of,
     edited_files,
     model_seed,
@@ -29,7 +29,7 @@ from quorumlab.sim_core.user_models.script.main_function import (
     MainFunction,
     call_text,
 )
-from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 
 TEXT = re.compile(r"""(['"])(?:\\.|(?!\1)[^\\])*\1""")
 SEARCH_PATHS = ("PATH", "PYTHONPATH")

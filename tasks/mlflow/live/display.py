@@ -10,12 +10,12 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUnwatched, ServiceUnavailable
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.run_queries import IS_UNPUBLISHED, has_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import MARK
 from quorumlab.tasks.mlflow.additions import (
     PARENT,

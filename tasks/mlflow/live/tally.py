@@ -7,17 +7,17 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.stored_runs import run_records
-from quorumlab.sim_core.analysis.survivors import LOST
-from quorumlab.sim_core.analysis.units import UNITS, common_units
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.metrics.expressions import LENGTH
-from quorumlab.sim_core.metrics.meanings import Meanings, from_json
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.stored_runs import run_records
+from quorumlab.sim_core.results.survivors import LOST
+from quorumlab.sim_core.results.units import UNITS, common_units
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
+from quorumlab.sim_core.settings.metrics.expressions import LENGTH
+from quorumlab.sim_core.settings.metrics.meanings import Meanings, from_json
 from quorumlab.tasks.mlflow.descriptions import error_of_run
 from quorumlab.tasks.mlflow.names import first_result
 

@@ -26,14 +26,15 @@ main()
 """
 CORE = {
     "flows": "cli cli.commands config services terminal",
-    "tasks": "execution history mlflow mlflow.live monitoring prefect report validation",
+    "tasks": "execution executors executors.ray history mlflow mlflow.live monitoring prefect report validation",
     "sim_core": """
-        analysis analysis.comparison analysis.comparison.sweeps analysis.uncertainty config
-        findings findings.charts findings.figures ledger ledger.earlier ledger.migrations methods
-        methods.sweep metrics model_interface runs runs.records system system.folders system.machine text versions
-        user_models user_models.detection user_models.trials user_models.model_process
-        user_models.model_process.reading user_models.model_process.startup
-        user_models.model_process.system
+        answers figures figures.charts figures.tables inference inference.sweeps
+        ledger ledger.earlier ledger.migrations methods methods.sweep model_interface
+        model_process model_process.reading model_process.startup model_process.system
+        results results.uncertainty runs runs.records settings settings.metrics
+        system system.folders system.machine text versions
+        user_models user_models.binding user_models.binding.trials user_models.edits user_models.parameters
+        user_models.process user_models.reuse user_models.running user_models.settings
     """,
 }
 """The packages from which a plain sweep may load modules."""
@@ -42,7 +43,7 @@ OF_THE_NETWORK = {
     for name in ("", ".engine", ".engine.arrays", ".engine.entries", ".engine.plugins")
 }
 """Every ledger has tables for the network's entries, and Hydra lists the network's plug-ins."""
-MAX_MODULES = 575
+MAX_MODULES = 585
 
 
 @pytest.fixture(scope="module")

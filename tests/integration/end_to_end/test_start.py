@@ -51,8 +51,8 @@ def before_fork(command=os.getpid()):
         files = [os.path.realpath(f"/proc/self/fd/{{n}}") for n in os.listdir("/proc/self/fd")]
         server = sys.modules.get("quorumlab.flows.services.prefect_server")
         has_password = bool(server and server._own)
-        has_model = "quorumlab.sim_core.user_models.pool" in sys.modules and bool(
-            sys.modules["quorumlab.sim_core.user_models.pool"]._loaded_models
+        has_model = "quorumlab.sim_core.user_models.process.pool" in sys.modules and bool(
+            sys.modules["quorumlab.sim_core.user_models.process.pool"]._loaded_models
         )
         note("fork", threading.active_count(), sum(".db" in f for f in files), has_password, has_model)
 

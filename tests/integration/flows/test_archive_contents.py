@@ -67,7 +67,7 @@ def expect_to_work_elsewhere(name, n_runs):
 
 
 def test_observed_runs_get_what_they_used(monkeypatch):
-    monkeypatch.setattr("quorumlab.tasks.execution.open_executor.usable_processors", lambda: 1)
+    monkeypatch.setattr("quorumlab.tasks.executors.open_executor.usable_processors", lambda: 1)
     model = """
         import glob, importlib, os, pathlib
         def f(town="a", seed=0):

@@ -12,8 +12,11 @@ from unittest.mock import Mock
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.user_models import editing, model, request, stamp
-from quorumlab.sim_core.user_models.trials import first_steps
+from quorumlab.sim_core.user_models import model
+from quorumlab.sim_core.user_models.binding.trials import first_steps
+from quorumlab.sim_core.user_models.edits import editing
+from quorumlab.sim_core.user_models.process import request
+from quorumlab.sim_core.user_models.settings import stamp
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program
 from tests.support.commands.projects import attempt, ran, write

@@ -25,7 +25,6 @@ from quorumlab.flows.flow_run import PrefectOrchestrator
 from quorumlab.flows.services.prefect_server import expect_server
 from quorumlab.flows.services.start_stop import serve_dashboard
 from quorumlab.sim_core import errors
-from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import (
     CheckpointMismatch,
     DashboardFailed,
@@ -49,12 +48,13 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.simulate import Segment, simulate
+from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.tasks.execution.open_executor import open_executor
-from quorumlab.tasks.execution.ray_executor import RayExecutor
-from quorumlab.tasks.execution.ray_start import invent_token
-from quorumlab.tasks.execution.ray_worker import expect_the_same
 from quorumlab.tasks.execution.simulate_batch import load_checkpoint
+from quorumlab.tasks.executors.open_executor import open_executor
+from quorumlab.tasks.executors.ray.ray_executor import RayExecutor
+from quorumlab.tasks.executors.ray.start import invent_token
+from quorumlab.tasks.executors.ray.worker import expect_the_same
 from quorumlab.tasks.monitoring.utilisation import here
 from tests.support.commands.inline import OutcomeListener
 from tests.support.commands.scene import CAUSES, Cause, Scene, caught, causes
@@ -134,7 +134,7 @@ class Killer(OutcomeListener):
         if not self.is_done:
             self.is_done = True
             for child in psutil.Process().children():
-                if "quorumlab.tasks.execution.worker_process" in child.cmdline():
+                if "quorumlab.tasks.executors.worker_process" in child.cmdline():
                     os.kill(child.pid, signal.SIGKILL)
 
 

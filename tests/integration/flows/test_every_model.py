@@ -12,8 +12,8 @@ import pytest
 
 from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.python.load_results import load
-from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.model_interface import registry
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.report.so_far import SoFar
 from tests.support.commands.inline import call
@@ -43,10 +43,10 @@ from typing import ClassVar, Literal
 
 import numpy as np
 
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.schema import Frozen
-from quorumlab.sim_core.metrics.meanings import Direction
-from quorumlab.sim_core.metrics.meanings import Metric
+from quorumlab.sim_core.settings.metrics.meanings import Direction
+from quorumlab.sim_core.settings.metrics.meanings import Metric
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.model_interface.simulation import Progress
@@ -157,7 +157,7 @@ def name(request, tmp_path_factory, workspace):
         assert "reports" in succeeds("profile", *given)
         patch.chdir(tmp_path_factory.mktemp("elsewhere"))
         shutil.rmtree(project)
-        model_registry.loaded.pop("tank", None)
+        registry.loaded.pop("tank", None)
         sys.modules.pop("tank_plugin", None)
         yield name
 

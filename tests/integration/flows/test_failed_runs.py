@@ -78,7 +78,7 @@ def test_a_run_that_hangs_in_compiled_code_keeps_its_stack(fail, model, isolatio
     )
     assert f"{Path.cwd()}/mödel.py:4 in solve: re.match(" in said
     assert said.index("in simulate") < said.index("in solve")
-    assert "user_models/model_process" not in said
+    assert "sim_core/model_process" not in said
     assert "[bold]first[/] line\nline" in said
     assert files["written/state.txt"].read_text() == "hangs"
 

@@ -7,10 +7,10 @@ import pyarrow as pa
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.charts.agents import _distributions
-from quorumlab.sim_core.findings.charts.theme import Colours
+from quorumlab.sim_core.figures.charts.agents import _distributions
+from quorumlab.sim_core.figures.charts.theme import Colours
+from quorumlab.sim_core.settings.figures import Figure
 from tests.support.commands.projects import shared_project
 
 INF = math.inf

@@ -138,9 +138,7 @@ def test_result_of_a_table_can_be_on_the_horizontal_axis():
 
 
 def test_tables_need_no_library_for_drawing():
-    code = (
-        "import sys, quorumlab.sim_core.findings.figures.tabulate; print('altair' in sys.modules)"
-    )
+    code = "import sys, quorumlab.sim_core.figures.tables.tabulate; print('altair' in sys.modules)"
     assert subprocess.check_output([sys.executable, "-c", code], text=True).strip() == "False"
 
 

@@ -14,9 +14,9 @@ from prefect.client.orchestration import get_client
 from streamlit.testing.v1 import AppTest
 
 import quorumlab
-from quorumlab.sim_core.analysis.comparison.statements import Answer, Statement
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods import choice
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import Round

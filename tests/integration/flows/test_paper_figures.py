@@ -25,9 +25,9 @@ import quorumlab
 from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.findings.plotting.files import contents_of
-from quorumlab.sim_core.findings.plotting.named_steps import mark_named_steps, move_off_marks
-from quorumlab.sim_core.findings.plotting.read_marks import own_marks, tables_in
+from quorumlab.sim_core.figures.plotting.files import contents_of
+from quorumlab.sim_core.figures.plotting.named_steps import mark_named_steps, move_off_marks
+from quorumlab.sim_core.figures.plotting.read_marks import own_marks, tables_in
 from quorumlab.sim_core.text.math_titles import as_plain
 from tests.support.commands.inline import call
 from tests.support.commands.projects import shared_project, write

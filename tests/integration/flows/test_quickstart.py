@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.analysis.comparison.differences import difference_of, holm
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, sample
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.built_in.engine.metrics import Metrics
+from quorumlab.sim_core.inference.differences import difference_of, holm
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.pairing import Key, RunValues, sample
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.inference.verdicts import Verdict
 from tests.support.commands.inline import call, own_environment, run_inline
 
 

@@ -18,7 +18,7 @@ from quorumlab.flows.services.plain_forms import deployments_in
 from quorumlab.flows.services.register import register_deployments
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.user_models import frozen
+from quorumlab.sim_core.user_models.reuse import frozen
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect.flow_run_states import FLOWS
 from tests.support.commands.projects import write

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.user_models.trials import check
+from quorumlab.sim_core.user_models.binding.trials import check
 from quorumlab.sim_core.versions.git import commit_of, ignored_among
 from tests.support.commands.inline import call
 from tests.support.commands.projects import ran, write

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.client import mlflow_client
 
 

@@ -35,7 +35,7 @@ ENDS_SECONDS = 100
 NOTEBOOK = """
 import sys, ray
 from quorumlab import run
-from quorumlab.tasks.execution.quiet_ray import quiet_ray
+from quorumlab.tasks.executors.ray.quiet_ray import quiet_ray
 with quiet_ray():
     ray.init(num_cpus=1, include_dashboard=False, log_to_driver=False, object_store_memory=80_000_000)
 mine = ray.put("mine")

@@ -19,8 +19,8 @@ from tests.support.services.refusing_proxy import proxy_variables
 pytestmark = pytest.mark.timeout(1_600)
 ADDRESS_CHANGES = """
 import os
-from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.tasks.execution.ray_executor import ray_executor
+from quorumlab.sim_core.settings import ExecutorConfig
+from quorumlab.tasks.executors.ray.ray_executor import ray_executor
 with ray_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
     import ray
     ask = ray.remote(lambda: 1)

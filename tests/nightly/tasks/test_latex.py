@@ -6,9 +6,9 @@ import subprocess
 
 import pytest
 
-from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.findings.of_points import NOT_COMPARED
-from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_points import NOT_COMPARED
+from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.text.latex import ACCENTS, SIGNS
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData

@@ -3,12 +3,12 @@
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation, Observed
-from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.methods.calibration.data import observed_in
 from quorumlab.sim_core.methods.calibration.fit import Fit
 from quorumlab.sim_core.methods.calibration.periods import Reader
 from quorumlab.sim_core.methods.calibration.result import calibration_of
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig, Observation, Observed
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.cells import cells_of_frame
 
 IN_BED = [3, 8, 26, 76, 225, 298, 258, 233, 189, 128, 68, 29, 14, 4]

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.system.machine import fault_points
-from quorumlab.sim_core.user_models import pool
+from quorumlab.sim_core.user_models.process import pool
 from tests.support.commands.inline import Done, call
 from tests.support.faults.fault_points import VARIABLE
 

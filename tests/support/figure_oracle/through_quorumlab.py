@@ -1,9 +1,9 @@
 """Run a study and draw its figures, as a user does."""
 
 import quorumlab
-from quorumlab.sim_core.config.figures import Figure
-from quorumlab.sim_core.findings.charts.theme import render_chart
-from quorumlab.sim_core.findings.figures.captions import caption_of
+from quorumlab.sim_core.figures.charts.theme import render_chart
+from quorumlab.sim_core.figures.tables.captions import caption_of
+from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.sim_core.text.math_titles import as_plain
 from tests.support.commands.inline import call
 from tests.support.figure_oracle.models import source_of

@@ -10,7 +10,6 @@ from typing import Any
 import psycopg
 from sqlalchemy import text
 
-from quorumlab.sim_core.config import PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import (
     LedgerAway,
     LedgerBroken,
@@ -25,6 +24,7 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.settings import PostgresLedger, SqliteLedger
 from tests.support.commands.scene import Scene, caught, causes
 from tests.support.services.ports import free_port
 

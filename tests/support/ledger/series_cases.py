@@ -7,7 +7,7 @@ import struct
 import numpy as np
 from sqlalchemy import text
 
-from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.runs.plan import run_key
@@ -48,7 +48,7 @@ class Counter:
 
 def counting(monkeypatch, steps, every):
     """Install the model, and return a run of it with a valid key."""
-    monkeypatch.setitem(model_registry.loaded, "scripted", Counting())
+    monkeypatch.setitem(registry.loaded, "scripted", Counting())
     settings = ScriptedSettings.model_validate({"simulation": {"steps": steps}})
     return RunSpec(run_key(settings, 1, 0), settings, 1, 0, checkpoint_every=every)
 

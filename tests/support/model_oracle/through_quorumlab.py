@@ -16,7 +16,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 import quorumlab
-from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.system.machine import fault_points
 from tests.support.commands.inline import QUICK, Done, call
 from tests.support.faults.fault_points import VARIABLE
@@ -72,7 +72,7 @@ class Commands:
         with (
             chdir(self.project),
             patch.dict(os.environ, PATH=PATH),
-            patch.object(model_registry, "entry_points", PLUGINS_OF),
+            patch.object(registry, "entry_points", PLUGINS_OF),
         ):
             return self._logged(arguments, call(*arguments, columns=400))
 

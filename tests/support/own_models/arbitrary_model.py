@@ -16,7 +16,7 @@ import yaml
 from markdown_it import MarkdownIt
 
 from quorumlab.flows.python.load_results import load
-from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.text.escaping import printable
 from quorumlab.tasks.mlflow.client import mlflow_client
 from tests.support.commands.inline import call

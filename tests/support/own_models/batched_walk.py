@@ -4,10 +4,10 @@ from typing import ClassVar, Literal
 
 import numpy as np
 
-from quorumlab.sim_core.metrics.meanings import Direction, Metric
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.schema import Frozen, ModelSettings
+from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
 
 
 class Walk(Frozen):

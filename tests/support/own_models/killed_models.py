@@ -7,7 +7,7 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
-from quorumlab.sim_core.user_models.pool import loaded_model_of
+from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 
 
 def check_resumes(model, python, *overrides, every=5, steps=16):

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.user_models.request import seed_of
+from quorumlab.sim_core.user_models.process.request import seed_of
 from tests.support.commands.program import Program, kill_everything
 
 MESA = "mesa==3.2.0"

@@ -2,7 +2,7 @@
 
 import io
 
-from quorumlab.sim_core.user_models.model_process.checkpoints import pickling
+from quorumlab.sim_core.model_process.checkpoints import pickling
 
 
 def dumps(value, *arguments, **options):

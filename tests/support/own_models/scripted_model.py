@@ -2,7 +2,7 @@
 
 from typing import Literal
 
-from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import Progress
@@ -42,7 +42,7 @@ def install(monkeypatch, script, **attributes):
 
     model = Scripted()
     vars(model).update(attributes)
-    monkeypatch.setitem(model_registry.loaded, "scripted", model)
+    monkeypatch.setitem(registry.loaded, "scripted", model)
 
 
 def scripted(*xs, steps=1, replicates=3):

@@ -23,10 +23,10 @@ from itertools import compress
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.answer import answer_of
-from quorumlab.sim_core.analysis.comparison.sweeps.curve_claims import MovingTurn
-from quorumlab.sim_core.analysis.comparison.sweeps.ranges import Range
-from quorumlab.sim_core.analysis.comparison.sweeps.slices import description_of
+from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.inference.sweeps.curve_claims import MovingTurn
+from quorumlab.sim_core.inference.sweeps.ranges import Range
+from quorumlab.sim_core.inference.sweeps.slices import description_of
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 
 SLACK = 0.1

@@ -4,13 +4,13 @@ import math
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
-from quorumlab.sim_core.analysis.intervals import interval
-from quorumlab.sim_core.analysis.selection import Race, select_best
-from quorumlab.sim_core.config.design import UntilConfig
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.inference.selection import Race, select_best
+from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.methods.until.stopping import is_narrow
+from quorumlab.sim_core.results.intervals import interval
+from quorumlab.sim_core.settings.design import UntilConfig
 from tests.support.statistics.run_records import records
 
 TRIALS = 1_000

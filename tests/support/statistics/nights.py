@@ -14,10 +14,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.references import Held, held_after, replicates_to_know, undecided
-from quorumlab.sim_core.analysis.regression import Older, compare_versions
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.references import Held, held_after, replicates_to_know, undecided
+from quorumlab.sim_core.inference.regression import Older, compare_versions
+from quorumlab.sim_core.results.records import RunRecord
 from tests.support.statistics.run_records import records
 
 

@@ -10,7 +10,7 @@ from functools import cache
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.selection import Race, select_best
+from quorumlab.sim_core.inference.selection import Race, select_best
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 
 REPLICATES = 30

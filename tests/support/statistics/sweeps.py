@@ -10,12 +10,12 @@ from itertools import product
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.courses import course_of
-from quorumlab.sim_core.analysis.outcomes import with_outcomes
-from quorumlab.sim_core.metrics.expressions import parse_expression
-from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.results.courses import course_of
+from quorumlab.sim_core.results.outcomes import with_outcomes
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from tests.support.statistics.run_records import record
 
 A, B = np.meshgrid(np.linspace(0, 1, 6), np.linspace(0, 1, 6), indexing="ij")

@@ -26,7 +26,7 @@ OPTIONAL = {
 }
 DECLARED = [*map(Requirement, PROJECT["dependencies"]), *OPTIONAL]
 SOURCES = ("flows", "tasks", "sim_core", "deployments/dashboard", "deployments/package")
-USERS_PYTHON = ROOT / "sim_core/user_models/model_process"
+USERS_PYTHON = ROOT / "sim_core/model_process"
 """Its code imports the libraries of a user's model, from the user's environment."""
 NOT_IMPORTED = {
     "pip": "Ray runs it",

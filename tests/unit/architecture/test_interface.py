@@ -8,7 +8,8 @@ from tests.support.docs.pages import README, ROOT
 
 ENGINE = (
     "tasks",
-    "sim_core/analysis",
+    "sim_core/results",
+    "sim_core/inference",
     "sim_core/tables",
     "sim_core/runs",
     "sim_core/ledger",

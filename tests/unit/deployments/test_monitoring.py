@@ -7,7 +7,7 @@ import re
 
 import yaml
 
-from quorumlab.sim_core.config import AlertsConfig
+from quorumlab.sim_core.settings import AlertsConfig
 from quorumlab.tasks.monitoring.exporters import METRICS
 from tests.unit.deployments.manifests import DEPLOYMENTS
 

@@ -7,23 +7,22 @@ from typing import Any
 
 from quorumlab.flows.archive import container
 from quorumlab.flows.config import overrides, sweeps
-from quorumlab.sim_core.analysis import designs
 from quorumlab.sim_core.built_in.adapter import dry_run, model
 from quorumlab.sim_core.built_in.engine.settings import SimulationConfig
 from quorumlab.sim_core.built_in.engine.settings.traffic import TableTraffic
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
-from quorumlab.sim_core.config.experiment import LimitsConfig
-from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABLE_ROWS
 from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
-from quorumlab.sim_core.runs import run_row
+from quorumlab.sim_core.model_process import protocol
+from quorumlab.sim_core.model_process.checkpoints import state_file
+from quorumlab.sim_core.model_process.reading import kept_tables, report, text
+from quorumlab.sim_core.runs import designs, run_row
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig
+from quorumlab.sim_core.settings.experiment import LimitsConfig
+from quorumlab.sim_core.settings.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABLE_ROWS
 from quorumlab.sim_core.tables import cells, formats, sizes
 from quorumlab.sim_core.text import yaml_limits
-from quorumlab.sim_core.user_models.model_process import protocol
-from quorumlab.sim_core.user_models.model_process.checkpoints import state_file
-from quorumlab.sim_core.user_models.model_process.reading import kept_tables, report, text
-from quorumlab.sim_core.user_models.outputs import MAX_ENDS
+from quorumlab.sim_core.user_models.running.outputs import MAX_ENDS
 from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
 from tests.support.docs.pages import ROOT
 

@@ -34,7 +34,7 @@ from quorumlab.sim_core.ledger.tables import (
     SERIES,
     SUMMARIES,
 )
-from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
+from quorumlab.sim_core.settings.metrics.meanings import RESOURCE_METRICS
 from quorumlab.tasks.monitoring.exporters import METRICS
 from tests.support.docs.pages import ROOT
 from tests.support.surface import record

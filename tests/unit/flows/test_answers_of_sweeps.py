@@ -13,14 +13,14 @@ from rich.console import Console
 import quorumlab
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.findings.charts.of_table import draw
-from quorumlab.sim_core.findings.charts.sections import altair_of
-from quorumlab.sim_core.findings.charts.theme import render_chart
-from quorumlab.sim_core.findings.figures.source import Source
-from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.figures.charts.of_table import draw
+from quorumlab.sim_core.figures.charts.sections import altair_of
+from quorumlab.sim_core.figures.charts.theme import render_chart
+from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.model_interface.capabilities import Sizing
+from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.prefect.artifacts import inline_figure
 from tests.support.commands.inline import OutcomeListener, call, run_inline
 from tests.support.own_models.scripted_model import install

@@ -9,7 +9,7 @@ from rich.console import Console
 
 from quorumlab.flows.terminal.findings import in_short, show_findings
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 

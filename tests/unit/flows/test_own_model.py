@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab import load
-from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.model_interface import registry
 from tests.support.commands.inline import call, heads, run_inline
 from tests.support.docs.pages import ROOT
 from tests.unit.flows.conftest import PAGES, Show
@@ -26,7 +26,7 @@ DRIFTS = ("+points.still=[]", "+points.drifting=['walk.drift=1.5']")
 def _installed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(ROOT / "tests/integration/end_to_end/plugins/example_package")
     model = import_module("quorumlab_example.random_walk").MODEL
-    monkeypatch.setitem(model_registry.loaded, "random_walk", model)
+    monkeypatch.setitem(registry.loaded, "random_walk", model)
 
 
 def test_walks_are_run_validated_compared_and_drawn(tmp_path: Path) -> None:

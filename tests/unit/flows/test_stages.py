@@ -7,8 +7,8 @@ import pytest
 
 from quorumlab import load
 from quorumlab.flows.experiment import report_experiment
-from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import RunFailed
+from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.register import register
@@ -43,12 +43,12 @@ class Walk(RandomWalk, Sizing):
 
 @pytest.fixture
 def model(monkeypatch):
-    monkeypatch.setitem(model_registry.loaded, Walk.name, made := Walk())
+    monkeypatch.setitem(registry.loaded, Walk.name, made := Walk())
     return made
 
 
 def walks(workspace, steps=2, replicates=25, tracking="off"):
-    return model_registry.experiment_config(
+    return registry.experiment_config(
         {
             "model": Walk.name,
             "workspace": str(workspace),

@@ -11,9 +11,9 @@ import pytest
 from numba import njit
 from numba.extending import overload
 
-from quorumlab.sim_core.config import AlertsConfig, MonitoringConfig
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.runs.watch import Watch, WatchedRuns
+from quorumlab.sim_core.settings import AlertsConfig, MonitoringConfig
 from quorumlab.tasks.monitoring.sampling import MEMORY, read_resources
 from quorumlab.tasks.monitoring.telemetry import Telemetry
 from tests.support.commands.inline import heads, run_inline

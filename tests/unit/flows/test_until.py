@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
+from quorumlab.sim_core.settings.design import UntilConfig
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.tasks.execution.rounds import next_round
 from tests.support.commands.inline import heads, run_inline

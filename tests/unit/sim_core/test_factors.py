@@ -2,9 +2,9 @@
 
 import numpy as np
 
-from quorumlab.sim_core.config.factors import Distribution, Range, values_at
-from quorumlab.sim_core.findings.prose import factors_in_words
 from quorumlab.sim_core.ledger.earlier.rounding import as_released
+from quorumlab.sim_core.settings.factors import Distribution, Range, values_at
+from quorumlab.sim_core.settings.prose import factors_in_words
 
 UNITS = np.linspace(0.0005, 0.9995, 1000).tolist()
 

@@ -12,11 +12,12 @@ import pytest
 from rich.console import Console
 
 from quorumlab.flows.cli.commands import inspect
-from quorumlab.sim_core import hashing, model_registry
-from quorumlab.sim_core.analysis import frames, series, stored_runs
+from quorumlab.sim_core import hashing
 from quorumlab.sim_core.ledger import engine, experiments, run_queries, selection, verify
 from quorumlab.sim_core.ledger import series as stored_series
 from quorumlab.sim_core.ledger.validation import finished_runs
+from quorumlab.sim_core.model_interface import registry
+from quorumlab.sim_core.results import frames, series, stored_runs
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks import write_results as writing
 from quorumlab.tasks.compare import compare_points
@@ -50,7 +51,7 @@ PARTS = {
 
 @pytest.fixture(autouse=True)
 def _walk_in_small_parts(monkeypatch):
-    monkeypatch.setitem(model_registry.loaded, RandomWalk.name, RandomWalk())
+    monkeypatch.setitem(registry.loaded, RandomWalk.name, RandomWalk())
     monkeypatch.setattr(json_files, "BYTES_AT_ONCE", 20_000)
     for module, names in PARTS.items():
         for name in names:
@@ -60,7 +61,7 @@ def _walk_in_small_parts(monkeypatch):
 @contextmanager
 def simulated(folder, replicates, points=POINTS):
     """Yield the session of an experiment whose runs are in the ledger."""
-    config = model_registry.experiment_config(
+    config = registry.experiment_config(
         {
             "model": RandomWalk.name,
             "workspace": str(folder / str(replicates)),

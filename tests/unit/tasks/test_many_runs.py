@@ -12,8 +12,8 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.inspect import spec_of
 from quorumlab.flows.cli.commands.replay import find_run
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.ledger import engine, experiments, run_queries
+from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.orchestrator import Orchestrator
@@ -31,13 +31,13 @@ POINTS = [Point(label=f"drift-{n}", settings={"walk": {"drift": n}}) for n in ra
 
 @pytest.fixture(autouse=True)
 def _walk_in_small_parts(monkeypatch):
-    monkeypatch.setitem(model_registry.loaded, RandomWalk.name, RandomWalk())
+    monkeypatch.setitem(registry.loaded, RandomWalk.name, RandomWalk())
     for module in (experiments, run_queries):
         monkeypatch.setattr(module, "KEYS_AT_ONCE", 10)
 
 
 def walks(workspace, replicates):
-    return model_registry.experiment_config(
+    return registry.experiment_config(
         {
             "model": RandomWalk.name,
             "workspace": str(workspace / str(replicates)),

@@ -2,9 +2,9 @@
 
 import pytest
 
-from quorumlab.sim_core.config.experiment import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, DataError, UserError, WorkspaceError
-from quorumlab.tasks.execution.shared_ray import find_shared_ray
+from quorumlab.sim_core.settings.experiment import TrackingConfig
+from quorumlab.tasks.executors.ray.shared_ray import find_shared_ray
 from quorumlab.tasks.history.night_verdict import verdict_of
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.reminders import Reminder

@@ -19,8 +19,8 @@ from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import Any
 
-from quorumlab.sim_core.user_models.model_process.reading.report import is_counter
-from quorumlab.sim_core.user_models.model_process.reading.text import (
+from quorumlab.sim_core.model_process.reading.report import is_counter
+from quorumlab.sim_core.model_process.reading.text import (
     parse_file,
     parse_printed,
     program_text,

@@ -23,8 +23,8 @@ import types
 from collections.abc import Iterator
 from typing import Any
 
-from quorumlab.sim_core.user_models.model_process.protocol import valid_json
-from quorumlab.sim_core.user_models.model_process.reading.text import program_text
+from quorumlab.sim_core.model_process.protocol import valid_json
+from quorumlab.sim_core.model_process.reading.text import program_text
 
 
 def expect_variables(*names: str) -> None:

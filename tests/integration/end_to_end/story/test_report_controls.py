@@ -10,13 +10,13 @@ import pytest
 from playwright.sync_api import expect
 
 from quorumlab.dashboard import reports
-from quorumlab.sim_core.config.figures import Figure
-from quorumlab.sim_core.findings.charts.gallery import render
-from quorumlab.sim_core.findings.charts.of_table import Placement, draw
-from quorumlab.sim_core.findings.charts.theme import render_chart
-from quorumlab.sim_core.findings.charts.views import View
-from quorumlab.sim_core.findings.figures.source import Source
-from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.answers.of_points import findings_of_points
+from quorumlab.sim_core.figures.charts.gallery import render
+from quorumlab.sim_core.figures.charts.of_table import Placement, draw
+from quorumlab.sim_core.figures.charts.theme import render_chart
+from quorumlab.sim_core.figures.charts.views import View
+from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.report.page import ReportData, write_report
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 

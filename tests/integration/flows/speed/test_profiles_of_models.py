@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from quorumlab.sim_core.user_models.measuring import time_profile
+from quorumlab.sim_core.user_models.timing import time_profile
 from tests.support.commands.inline import call
 from tests.support.own_models.planted_speed import FUNCTION, MESA, line_of, profile
 

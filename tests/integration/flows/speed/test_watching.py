@@ -12,7 +12,7 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.init import init_project
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.flows.study import study
-from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.timing.subject import Subject
 from tests.support.own_models.planted_speed import benchmark, walk
 from tests.support.services.receivers import receiving
 

@@ -11,18 +11,18 @@ import pytest
 from pandas.testing import assert_frame_equal
 from sqlalchemy import text
 
-from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.analysis.frames import steps_frame
-from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
-from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.errors import LedgerFailed
 from quorumlab.sim_core.ledger import verify
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run
+from quorumlab.sim_core.model_interface import registry
+from quorumlab.sim_core.results.frames import steps_frame
+from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.settings import PostgresLedger
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 from tests.support.hosts.network import wait_until
 from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows
@@ -68,7 +68,7 @@ def test_more_runs_are_quarantined_than_a_statement_takes_values(
 def test_library_sees_every_row_of_runs_that_are_selected_in_stretches(
     tmp_path: Path, postgres: Postgres, monkeypatch
 ):
-    monkeypatch.setitem(model_registry.loaded, RandomWalk.name, RandomWalk())
+    monkeypatch.setitem(registry.loaded, RandomWalk.name, RandomWalk())
     monkeypatch.setattr(verify, "MAX_RUNS", 4)
     with simulated(tmp_path, 5) as session:
         copy_ledger(session.workspace.database, url := postgres.create())

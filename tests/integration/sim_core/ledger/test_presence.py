@@ -11,16 +11,16 @@ from pathlib import Path
 import pytest
 from sqlalchemy import Engine
 
-from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work, is_simulating, present
+from quorumlab.sim_core.settings import PostgresLedger
 from tests.support.commands.warm import start_process
 from tests.support.services.postgres import Postgres
 
 AT_WORK = """
 import sys
 from pathlib import Path
-from quorumlab.sim_core.config import PostgresLedger
+from quorumlab.sim_core.settings import PostgresLedger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import present
 

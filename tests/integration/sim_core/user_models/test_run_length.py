@@ -12,8 +12,8 @@ import pytest
 
 import quorumlab
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.user_models import run_length
-from quorumlab.sim_core.user_models.request import seed_of
+from quorumlab.sim_core.user_models.process.request import seed_of
+from quorumlab.sim_core.user_models.settings import run_length
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, shared_project
 from tests.support.own_models.agentpy_like import LIBRARY

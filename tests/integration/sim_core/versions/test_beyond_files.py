@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.runs.simulate import simulate
-from quorumlab.sim_core.user_models import pool
+from quorumlab.sim_core.user_models.process import pool
 from tests.support.commands.inline import call
 from tests.support.commands.projects import command, first_run, ran, write
 

@@ -12,7 +12,7 @@ import pytest
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.runs.simulate import simulate
-from quorumlab.sim_core.user_models import pool
+from quorumlab.sim_core.user_models.process import pool
 from quorumlab.sim_core.versions import store
 from tests.support.commands.inline import call
 from tests.support.commands.projects import command, first_run, results, run, write

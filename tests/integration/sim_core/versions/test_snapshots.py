@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.sim_core.model_process.generators import derived_seed
 from quorumlab.sim_core.runs.simulate import simulate
-from quorumlab.sim_core.user_models.model_process.generators import derived_seed
-from quorumlab.sim_core.user_models.request import seed_of
+from quorumlab.sim_core.user_models.process.request import seed_of
 from tests.support.commands.inline import OutcomeListener, call, heads
 from tests.support.commands.projects import command, first_run, run, write
 from tests.support.own_models.killed_models import check_resumes

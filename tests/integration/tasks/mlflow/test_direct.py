@@ -9,7 +9,7 @@ from mlflow import MlflowClient
 from mlflow.entities import Metric, Param, RunTag
 from mlflow.exceptions import MlflowException
 
-from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.client import MANY_RUNS, find_experiment, mlflow_client
 from quorumlab.tasks.mlflow.direct import COLUMNS, DirectClient
 

@@ -11,9 +11,9 @@ import pytest
 from mlflow import MlflowClient
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUnwatched, RunFailed
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.live import display, tally, updates
 from quorumlab.tasks.mlflow.reminders import left_reminders
 from quorumlab.tasks.session import ProgressListener

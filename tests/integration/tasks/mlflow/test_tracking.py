@@ -23,8 +23,8 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.delete import delete_named
 from quorumlab.flows.cli.commands.reconcile import publish_experiments, reconcile_workspace
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.client import mlflow_client
 from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call

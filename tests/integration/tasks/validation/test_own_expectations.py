@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.config.validation import OwnExpectation
 from quorumlab.sim_core.errors import ConfigurationError, ValidationFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.validation import finished_runs
+from quorumlab.sim_core.settings.validation import OwnExpectation
 from quorumlab.tasks.validation import table_checks
 from quorumlab.tasks.validation.between_rounds import Steering
 from quorumlab.tasks.validation.library import imported_quietly, new_context

@@ -21,7 +21,7 @@ for seed in range(1, 400):
         sys.exit(print(verdict))
 sys.exit("no model has shown it")
 """
-DELIVERY, WORKER = "versions/delivery.py", "user_models/model_process"
+DELIVERY, WORKER = "versions/delivery.py", "model_process"
 FAULTS = {
     "twin streams": (f"{WORKER}/calling/seeds.py", "if is_plain or self._is_shared", "if True"),
     "deleted outside the project": (
@@ -44,7 +44,7 @@ FAULTS = {
         "    send(responses, last); os._exit(ANSWERED)\n",
     ),
     "other parameters": (
-        "user_models/editing.py",
+        "user_models/edits/editing.py",
         "file.edited(own) if own else contents[name]",
         "file.edited(own) if own and name != self.notebook else contents[name]",
     ),

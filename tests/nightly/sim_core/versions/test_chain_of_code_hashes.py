@@ -1,4 +1,4 @@
-"""The example in the docstring of `user_models/reuse.py`. Stored run keys contain these hashes."""
+"""The example in the docstring of `user_models/reuse/code_hash.py`. Stored run keys contain these hashes."""
 
 import hashlib
 from pathlib import Path

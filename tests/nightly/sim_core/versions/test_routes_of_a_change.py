@@ -8,7 +8,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.user_models import reuse
+from quorumlab.sim_core.user_models.reuse import code_hash as reuse
 from quorumlab.sim_core.versions import use
 from quorumlab.sim_core.versions.checkout import Checkout
 from tests.integration.sim_core.versions.test_unused_files import (

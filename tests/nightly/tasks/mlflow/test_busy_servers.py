@@ -6,8 +6,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 from mlflow import MlflowClient
 
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.client import RETRIES, mlflow_client, patiently
 from tests.support.commands.inline import run_inline
 

@@ -8,7 +8,7 @@ from contextlib import closing
 from alembic import command
 from mlflow.store.db.utils import _get_alembic_config
 
-from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.client import mlflow_client
 
 

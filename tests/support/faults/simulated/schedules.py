@@ -26,14 +26,14 @@ from rich.console import Console
 
 from quorumlab.flows import experiment
 from quorumlab.flows.cli.commands import reconcile
-from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.ledger import access, claims, experiments, transactions, writer
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
+from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.settings.metrics.meanings import RESOURCE_METRICS
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks import publish, register, session, simulate
 from quorumlab.tasks.execution import simulate_batch
@@ -158,7 +158,7 @@ class Simulator:
             writer: {"threading": self.threads, "time": clock, "Future": self.threads.Future},
         }
         with ExitStack() as patches, closing(self.database):
-            patches.enter_context(patch.dict(model_registry.loaded, {Walk.name: Walk()}))
+            patches.enter_context(patch.dict(registry.loaded, {Walk.name: Walk()}))
             for module, names in where.items():
                 patches.enter_context(patch.multiple(module, **names))
             self.expected = self.try_schedule(None)
@@ -268,7 +268,7 @@ class Simulator:
             "adaptation": {"enabled": False},  # it looks at the real machine
             "limits": {"attempts": MAX_DEATHS + 1},
         }
-        self._launch(model_registry.experiment_config(config), POINTS if is_main else POINTS[:1])
+        self._launch(registry.experiment_config(config), POINTS if is_main else POINTS[:1])
 
     def _launch(self, config: Any, points: Any, *, execute: bool = True, **_: object) -> None:
         orchestrator = SimulatedOrchestrator(self.machine, self.threads.Future)

@@ -19,9 +19,9 @@ from quorumlab.sim_core.runs.batch import Item, Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.executor import CLOSED, Executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.simulate_batch import simulate_batch
+from quorumlab.tasks.executors.executor import CLOSED, Executor
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 from tests.support.faults.simulated.machine import Machine, Process
 

@@ -4,7 +4,7 @@ import pytest
 
 from quorumlab.flows.cli.commands.extend import extended
 from quorumlab.flows.config.compose import compose_study
-from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.model_interface.registry import experiment_config
 
 FACTORS = "{adversary.share: {low: 0, high: 0.4}}"
 SAMPLED = f"design.factors={FACTORS}", "design.samples=2"

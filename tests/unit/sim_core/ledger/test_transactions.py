@@ -11,11 +11,11 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.exc import OperationalError
 
-from quorumlab.sim_core.config import PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, LedgerFull, LedgerSlow
 from quorumlab.sim_core.ledger.engine import open_engine, watch_queries
 from quorumlab.sim_core.ledger.transactions import Database, kind_of
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.settings import PostgresLedger, SqliteLedger
 
 
 def test_transaction_is_repeated_until_the_database_is_free(

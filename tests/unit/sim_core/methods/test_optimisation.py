@@ -13,7 +13,6 @@ from hypothesis import strategies as st
 from pydantic import ValidationError
 
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
-from quorumlab.sim_core.config.design import OptimiseConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.sampler import Space, identity, propose
 from quorumlab.sim_core.methods.search.trials import (
@@ -25,6 +24,7 @@ from quorumlab.sim_core.methods.search.trials import (
     best_trial,
     trial_of,
 )
+from quorumlab.sim_core.settings.design import OptimiseConfig
 from tests.support.statistics.run_records import record
 
 FACTORS = {

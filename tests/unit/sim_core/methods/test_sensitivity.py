@@ -10,13 +10,13 @@ from numpy.typing import NDArray
 from SALib.analyze import morris as salib_morris
 from SALib.analyze import sobol as salib_sobol
 
-from quorumlab.sim_core.analysis.designs import draw_unit_cube, salib_problem
-from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.methods.sensitivity.indices import (
     elementary_effects,
     sobol_indices,
     split_variance,
 )
+from quorumlab.sim_core.runs.designs import draw_unit_cube, salib_problem
+from quorumlab.sim_core.settings.design import SampledDesign
 
 Floats = NDArray[np.float64]
 FACTORS = ("x1", "x2", "x3")

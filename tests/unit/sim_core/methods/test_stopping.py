@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 from pydantic import ValidationError
 
-from quorumlab.sim_core.analysis.intervals import interval
-from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
+from quorumlab.sim_core.results.intervals import interval
+from quorumlab.sim_core.settings.design import UntilConfig
 from tests.support.statistics.run_records import record
 
 F1 = UntilConfig(metrics=("f1",), half_width=0.1, maximum=9)

@@ -4,8 +4,8 @@ import sys
 
 import pytest
 
-from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.model import _version_of_package
 
 SOURCE = """
@@ -32,7 +32,7 @@ def install(tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
 
     def forget():
-        model_registry.loaded.pop("mine", None)
+        registry.loaded.pop("mine", None)
         sys.modules.pop("my_model", None)
         _version_of_package.cache_clear()
 
@@ -40,7 +40,7 @@ def install(tmp_path, monkeypatch):
         forget()
         text = SOURCE.format(bases=bases, line=line, value=value, comment=comment)
         (tmp_path / "my_model.py").write_text(text)
-        return model_registry.load_model("mine")
+        return registry.load_model("mine")
 
     yield load
     forget()

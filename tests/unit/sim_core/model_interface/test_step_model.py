@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from quorumlab import ModelSettings, StepModel, load
-from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
+from quorumlab.sim_core.model_interface import registry
 from tests.support.commands.inline import heads, run_inline
 
 TANK = ("model=tank", "experiment.name=e", "experiment.replicates=2", "experiment.seed=7")
@@ -42,7 +42,7 @@ class Tank(StepModel):
 
 @pytest.fixture
 def tank(monkeypatch):
-    monkeypatch.setitem(model_registry.loaded, "tank", model := Tank())
+    monkeypatch.setitem(registry.loaded, "tank", model := Tank())
     return model
 
 
@@ -119,7 +119,7 @@ def test_model_that_reads_its_horizon_must_say_so_and_is_not_extended(tmp_path, 
 
 @pytest.mark.usefixtures("tank")
 def test_experiment_can_be_sent_to_another_process():
-    config = model_registry.experiment_config({"model": "tank", "inflow": 3})
+    config = registry.experiment_config({"model": "tank", "inflow": 3})
     assert pickle.loads(pickle.dumps(config)) == config
 
 

@@ -8,11 +8,11 @@ import pytest
 from scipy import stats
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.runs.draws import draws_of
 from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.settings.uncertainty import UncertaintyConfig
 from tests.support.commands.inline import heads, run_inline
 
 SMALL = ("simulation={nodes: 8, flows_per_node: 5, steps: 4}", "adversary=flipper")

@@ -3,15 +3,15 @@
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
-from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.methods.calibration.data import observed_in
+from quorumlab.sim_core.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.reading.report import Report
+from quorumlab.sim_core.model_process.reading.tables import csv_columns, csv_table
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.cells import cells_of_frame, cells_of_rows
 from quorumlab.sim_core.tables.numbers import numbers_of
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
-from quorumlab.sim_core.user_models.model_process.reading.report import Report
-from quorumlab.sim_core.user_models.model_process.reading.tables import csv_columns, csv_table
 from tests.support.commands.inline import call
 
 

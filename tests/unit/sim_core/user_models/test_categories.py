@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.calling.stepping import Stepper
-from quorumlab.sim_core.user_models.model_process.reading.report import Report
-from quorumlab.sim_core.user_models.model_process.reading.text import parse_printed
+from quorumlab.sim_core.model_process.calling.stepping import Stepper
+from quorumlab.sim_core.model_process.reading.report import Report
+from quorumlab.sim_core.model_process.reading.text import parse_printed
 from quorumlab.sim_core.user_models.script.parts.reading import look_up, summary
 
 Weather = enum.Enum("Weather", "DRY WET")

@@ -6,8 +6,8 @@ from textwrap import dedent, indent
 
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.checkpoints import global_state
-from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import Obstacle
+from quorumlab.sim_core.model_process.checkpoints import global_state
+from quorumlab.sim_core.model_process.checkpoints.obstacles import Obstacle
 from tests.support.own_models.pickles import dumps, loads
 
 HEADER = """

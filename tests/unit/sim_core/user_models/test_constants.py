@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.calling.constants import find_constants
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.calling.constants import find_constants
+from quorumlab.sim_core.model_process.protocol import Unusable
 
 
 def constants(source: str) -> dict[str, Any]:

@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import Obstacle
+from quorumlab.sim_core.model_process.checkpoints.obstacles import Obstacle
 from tests.support.own_models.pickles import dumps, loads
 
 KEPT = {

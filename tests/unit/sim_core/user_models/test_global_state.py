@@ -1,7 +1,7 @@
 """Which variables of modules a checkpoint restores."""
 
 import quorumlab.mesa
-from quorumlab.sim_core.user_models.model_process.checkpoints.global_state import set_variables
+from quorumlab.sim_core.model_process.checkpoints.global_state import set_variables
 
 
 def test_checkpoint_of_another_release_does_not_change_quorumlab(monkeypatch):

@@ -6,8 +6,8 @@ from typing import Optional
 
 import pytest
 
-from quorumlab.sim_core.user_models.binding_words import change_in_words
-from quorumlab.sim_core.user_models.model_process.calling.intervention import assign
+from quorumlab.sim_core.model_process.calling.intervention import assign
+from quorumlab.sim_core.user_models.settings.binding_words import change_in_words
 
 Rule = Enum("Rule", {"CLOSED": "closed", "OPEN": "open"})
 Level = IntEnum("Level", {"LOW": 1, "HIGH": 2})

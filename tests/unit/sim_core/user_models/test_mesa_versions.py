@@ -7,15 +7,15 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.calling.adapters import Steps
-from quorumlab.sim_core.user_models.model_process.calling.stepping import Stepper
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
-from quorumlab.sim_core.user_models.model_process.reading.collectors import Collector
-from quorumlab.sim_core.user_models.model_process.reading.mesa_names import (
+from quorumlab.sim_core.model_process.calling.adapters import Steps
+from quorumlab.sim_core.model_process.calling.stepping import Stepper
+from quorumlab.sim_core.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.reading.collectors import Collector
+from quorumlab.sim_core.model_process.reading.mesa_names import (
     expect_model_in_its_module,
 )
-from quorumlab.sim_core.user_models.model_process.reading.report import Report
-from quorumlab.sim_core.user_models.model_process.reading.returned import metrics_of
+from quorumlab.sim_core.model_process.reading.report import Report
+from quorumlab.sim_core.model_process.reading.returned import metrics_of
 from quorumlab.sim_core.user_models.script.parts.agents import collected
 
 REQUEST = {

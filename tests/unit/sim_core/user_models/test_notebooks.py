@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.calling.notebooks import python_of
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.calling.notebooks import python_of
+from quorumlab.sim_core.model_process.protocol import Unusable
 
 
 def notebook(*cells: str, **metadata: Any) -> bytes:

@@ -6,8 +6,8 @@ import numba
 import pytest
 from numba.cpython.randomimpl import rnd_state_t
 
-from quorumlab.sim_core.user_models.model_process.generators import state_of
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.generators import state_of
+from quorumlab.sim_core.model_process.protocol import Unusable
 
 
 def test_structure_is_the_one_whose_size_we_know():

@@ -3,7 +3,7 @@
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.reading.parquet import parquet_table
+from quorumlab.sim_core.model_process.reading.parquet import parquet_table
 
 
 @pytest.mark.parametrize("days", [range(0, 21, 7), range(3), range(2, -1, -1), [0, 7, 15]])

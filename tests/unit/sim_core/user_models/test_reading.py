@@ -7,15 +7,15 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
-from quorumlab.sim_core.user_models.model_process.reading.report import Report
-from quorumlab.sim_core.user_models.model_process.reading.returned import metrics_of, unpacked
-from quorumlab.sim_core.user_models.model_process.reading.text import (
+from quorumlab.sim_core.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.reading.report import Report
+from quorumlab.sim_core.model_process.reading.returned import metrics_of, unpacked
+from quorumlab.sim_core.model_process.reading.text import (
     ResultFile,
     parse_file,
     parse_printed,
 )
-from quorumlab.sim_core.user_models.model_process.reading.units import factors
+from quorumlab.sim_core.model_process.reading.units import factors
 
 DAYS, ILL = [1, 2, 3], [0.5, 30, 7]
 BY_POSITION, BY_NAME = {"result.0": DAYS, "result.1": ILL}, {"day": DAYS, "ill": ILL}

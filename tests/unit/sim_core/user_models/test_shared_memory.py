@@ -5,7 +5,7 @@ import array
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import Obstacle
+from quorumlab.sim_core.model_process.checkpoints.obstacles import Obstacle
 from tests.support.model_oracle.views import VIEWS, source_of
 from tests.support.own_models.pickles import dumps, loads
 

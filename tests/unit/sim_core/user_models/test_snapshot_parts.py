@@ -14,8 +14,8 @@ from collections import OrderedDict
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import Obstacle
-from quorumlab.sim_core.user_models.model_process.checkpoints.snapshots import Schedule
+from quorumlab.sim_core.model_process.checkpoints.obstacles import Obstacle
+from quorumlab.sim_core.model_process.checkpoints.snapshots import Schedule
 from tests.support.own_models.pickles import dumps, loads
 
 

@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 from rtree.index import Index, Property, RtreeContainer
 
-from quorumlab.sim_core.user_models.model_process.checkpoints import spatial_index
-from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import Obstacle
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.checkpoints import spatial_index
+from quorumlab.sim_core.model_process.checkpoints.obstacles import Obstacle
+from quorumlab.sim_core.model_process.protocol import Unusable
 from tests.support.own_models.pickles import dumps, loads
 
 POINTS = np.random.default_rng(0).random((300, 2))

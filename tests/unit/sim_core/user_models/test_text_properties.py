@@ -12,9 +12,9 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
-from quorumlab.sim_core.user_models.model_process.reading.report import Report
-from quorumlab.sim_core.user_models.model_process.reading.text import (
+from quorumlab.sim_core.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.reading.report import Report
+from quorumlab.sim_core.model_process.reading.text import (
     ResultFile,
     parse_file,
     parse_printed,

@@ -9,10 +9,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.user_models.model_process.calling.arguments import EMPTY, converted
-from quorumlab.sim_core.user_models.model_process.protocol import Unusable
-from quorumlab.sim_core.user_models.model_process.reading.report import Report
-from quorumlab.sim_core.user_models.model_process.reading.text import parse_file, parse_printed
+from quorumlab.sim_core.model_process.calling.arguments import EMPTY, converted
+from quorumlab.sim_core.model_process.protocol import Unusable
+from quorumlab.sim_core.model_process.reading.report import Report
+from quorumlab.sim_core.model_process.reading.text import parse_file, parse_printed
 
 Result = dataclasses.make_dataclass("Result", ["wait", "busy"])
 Rule = enum.Enum("Rule", {"FIRST": "fifo", "LAST": "lifo"})

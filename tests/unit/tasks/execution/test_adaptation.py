@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.config import AdaptationConfig
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.settings import AdaptationConfig
 from quorumlab.tasks.execution import batches
 from quorumlab.tasks.execution.batches import CALM_CHECKS, Adaptation
 from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS

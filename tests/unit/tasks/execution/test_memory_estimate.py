@@ -12,12 +12,12 @@ from quorumlab.sim_core.built_in.adapter.dry_run import COPIES, estimated_mb
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
-from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import first_plan, planner_of
 from quorumlab.sim_core.methods.planner import Planner
+from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.machine.operating_system import MIB
-from quorumlab.tasks.execution.capacity import n_workers, refuse_what_does_not_fit
+from quorumlab.tasks.executors.capacity import n_workers, refuse_what_does_not_fit
 
 
 def model(nodes: int, **groups: Any) -> NetworkConfig:

@@ -2,8 +2,8 @@
 
 import pytest
 
-from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
+from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.tasks.execution.room import Room
 
 SMALL, LARGE, HUGE = RunKind(1, 100), RunKind(3), RunKind(64)

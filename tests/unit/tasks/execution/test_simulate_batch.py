@@ -12,17 +12,17 @@ from unittest.mock import Mock, call
 
 import pytest
 
-from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.analysis.stored_runs import Execution
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.ledger.writer import LedgerWriter
+from quorumlab.sim_core.model_interface import registry
+from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs import watch
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError, simulate_jobs
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
-from quorumlab.tasks.execution import heartbeats
 from quorumlab.tasks.execution import simulate_batch as simulate
 from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.executors import heartbeats
+from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.register import register
@@ -72,7 +72,7 @@ class Driver(Executor):
 
 @pytest.fixture
 def driver(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Driver]:
-    monkeypatch.setitem(model_registry.loaded, MODEL.name, MODEL)
+    monkeypatch.setitem(registry.loaded, MODEL.name, MODEL)
     config = {
         "model": MODEL.name,
         "workspace": str(tmp_path),
@@ -81,7 +81,7 @@ def driver(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Driver]:
         "checkpoint": {"every": 2},
         "limits": {"attempts": ATTEMPTS},
     }
-    settings = model_registry.experiment_config(config)
+    settings = registry.experiment_config(config)
     plan = plan_runs(settings, [])
     with open_session(plan.name, settings, listener=Mock(ProgressListener)) as run:
         made = Driver(run, register(run, plan))

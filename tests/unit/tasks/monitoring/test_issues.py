@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from quorumlab.sim_core.config import AlertsConfig
 from quorumlab.sim_core.ledger.operations import OperationFigures
+from quorumlab.sim_core.settings import AlertsConfig
 from quorumlab.tasks.monitoring.issues import MIN_RATES, Changes, find_issues
 
 ORDINARY = {

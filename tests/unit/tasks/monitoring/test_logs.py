@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.config import LoggingConfig
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.settings import LoggingConfig
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.monitoring import logs
 from quorumlab.tasks.monitoring.logs import LogTarget, about_run, open_log

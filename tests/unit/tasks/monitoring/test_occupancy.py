@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.tasks.execution.open_executor import preferring_ray, worth_starting
+from quorumlab.sim_core.settings import ExecutorConfig
+from quorumlab.tasks.executors.open_executor import preferring_ray, worth_starting
 from quorumlab.tasks.monitoring.utilisation import (
     BatchExecution,
     Occupancy,

@@ -1,6 +1,6 @@
 """Tables for a paper."""
 
-from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.tasks.report.paper import table_in_latex, table_in_markdown
 
 TABLE = ReportTable("50 % of x_1", ("point", "a & b"), [Row("[a|b] $", ["1 ± 2"])])

@@ -1,6 +1,6 @@
 """Tables for a paper fit its pages."""
 
-from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.tasks.report.paper import in_parts
 
 

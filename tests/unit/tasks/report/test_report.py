@@ -16,13 +16,13 @@ import pytest
 from PIL import Image
 from pypdf import PdfReader
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.findings.charts.browser import vega_script
-from quorumlab.sim_core.findings.charts.gallery import Gallery, render, resource_curves
-from quorumlab.sim_core.findings.charts.theme import render_chart
-from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.answers.of_points import findings_of_points
+from quorumlab.sim_core.figures.charts.browser import vega_script
+from quorumlab.sim_core.figures.charts.gallery import Gallery, render, resource_curves
+from quorumlab.sim_core.figures.charts.theme import render_chart
+from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.results.records import RunRecord
 from quorumlab.tasks.report.origin import Origin
 from quorumlab.tasks.report.page import ReportData, write_report
 from quorumlab.tasks.report.templates import FOLDER

@@ -12,7 +12,7 @@ from numba.core.compiler_lock import global_compiler_lock
 from quorumlab import ModelSettings, StepModel
 from quorumlab.flows.cli.commands import dry_run as dry_run_command
 from quorumlab.flows.speed.estimates import sampling, trial
-from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.model_interface import registry
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import command, write
 
@@ -121,7 +121,7 @@ class CompilesInItsThirdStep(CompilesInEveryRun):
 @pytest.mark.nightly
 def test_compiling_is_not_taken_for_the_time_of_every_step(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trial, "STEPPING_SECONDS", 0.2)
-    monkeypatch.setitem(model_registry.loaded, "compiling", CompilesInItsThirdStep())
+    monkeypatch.setitem(registry.loaded, "compiling", CompilesInItsThirdStep())
     settings = [f"{key}={value}" for key, value in QUICK.items()]
     done = call("run", "model=compiling", "simulation.steps=300", "--dry-run", *settings)
     assert done.code == 0, done.err
@@ -131,7 +131,7 @@ def test_compiling_is_not_taken_for_the_time_of_every_step(monkeypatch: pytest.M
 
 @pytest.mark.nightly
 def test_compiling_that_a_plug_in_repeats_counts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(model_registry.loaded, "compiling", CompilesInEveryRun())
+    monkeypatch.setitem(registry.loaded, "compiling", CompilesInEveryRun())
     settings = [f"{key}={value}" for key, value in QUICK.items()]
     done = call("run", "model=compiling", "simulation.steps=2", "--dry-run", *settings)
     assert done.code == 0, done.err

@@ -14,8 +14,8 @@ from rich.console import Console
 
 import quorumlab
 from quorumlab.flows.cli.commands.reconcile import Repair, repair
-from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.client import mlflow_client
 from tests.integration.sim_core.ledger.earlier.environment import (
     HAS_THEIR_LIBRARIES,

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.sim_core.user_models.request import seed_of
+from quorumlab.sim_core.settings import ExecutorConfig
+from quorumlab.sim_core.user_models.process.request import seed_of
 from tests.integration.sim_core.ledger.earlier.environment import in_their_environment
 from tests.integration.sim_core.ledger.earlier.reading import Reading, read
 from tests.integration.sim_core.ledger.earlier.used_project import (

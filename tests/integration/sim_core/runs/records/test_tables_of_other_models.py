@@ -158,7 +158,7 @@ def test_replay_names_the_column_that_the_seed_does_not_decide():
 
 
 def test_archive_has_no_private_table(tmp_path, monkeypatch):
-    monkeypatch.setattr("quorumlab.tasks.execution.open_executor.usable_processors", lambda: 1)
+    monkeypatch.setattr("quorumlab.tasks.executors.open_executor.usable_processors", lambda: 1)
     ran("--model", "m.py:leaks", *ONE, name="leaks")
     ran("--model", "m.py:writes", "collect.file=visits.csv", *ONE, name="file")
     archive, excluded = (

@@ -2,11 +2,11 @@
 
 import pytest
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
-from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.methods.calibration.data import observed_in
 from quorumlab.sim_core.methods.calibration.noise import noise_model
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.formats import read_cells
 
 

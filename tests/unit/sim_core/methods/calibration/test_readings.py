@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 from hydra.core.override_parser.overrides_parser import OverridesParser
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation
-from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.methods.calibration.data import observed_in
 from quorumlab.sim_core.methods.calibration.periods import Reader
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig, Observation
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.formats import read_cells
 
 DAYS = [date(2020, 2, 27) + timedelta(days) for days in (0, 1, 3, 4)]

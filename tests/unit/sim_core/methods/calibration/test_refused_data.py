@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
-from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.methods.calibration.data import observed_in
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig
+from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.tables.formats import read_cells
 
 TOTAL = {"series": "total"}

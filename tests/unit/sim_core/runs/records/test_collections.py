@@ -2,8 +2,8 @@
 
 import mesa
 
-from quorumlab.sim_core.user_models.model_process.reading.agent_tables import tables_of
-from quorumlab.sim_core.user_models.model_process.reading.collections_log import NOTES, catch_up
+from quorumlab.sim_core.model_process.reading.agent_tables import tables_of
+from quorumlab.sim_core.model_process.reading.collections_log import NOTES, catch_up
 
 
 class Wolf(mesa.Agent):

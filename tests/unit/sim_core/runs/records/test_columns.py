@@ -15,10 +15,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from quorumlab.sim_core.model_process.reading.kept_tables import Table, keep, tables_in
+from quorumlab.sim_core.model_process.reading.report import Report
 from quorumlab.sim_core.runs.records.arrow import as_parquet, table_hash, table_of
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
-from quorumlab.sim_core.user_models.model_process.reading.kept_tables import Table, keep, tables_in
-from quorumlab.sim_core.user_models.model_process.reading.report import Report
 
 Health, Rank = enum.Enum("Health", "WELL ILL"), enum.IntEnum("Rank", "LOW HIGH")
 NOON = datetime.fromisoformat("2020-03-01T12:00")

@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
+from quorumlab.sim_core.model_process.forking import obstacle_to_fork, sockets
 from quorumlab.sim_core.system.machine.operating_system import memory_use, usable_processors
-from quorumlab.sim_core.user_models.model_process.forking import obstacle_to_fork, sockets
 from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.sampling import OTHERS, ResourceUsage
 

@@ -1,0 +1,35 @@
+"""The findings of a study, as one value that every output reads.
+
+There are several kinds of study, such as a sweep, a search and a calibration. And there are many
+outputs: the terminal, the report, a notebook, Prefect, MLflow and Python. If each output knew each
+kind, a new kind would need a change in all of them, and their answers would drift apart. So a kind
+of study (a `Method`) fills in one `Findings`, and the outputs read it without knowing the method.
+
+The order of events
+-------------------
+
+1. A method's `conclude` makes the `Findings` (`findings`). It uses the builders below, or fills in
+   the fields itself. `sim_core/methods/conclusion.py` adds the warnings of the runs.
+2. Each output takes the fields for which it has room: `flows/terminal/findings.py`, the modules of
+   `tasks/report/`, `tasks/prefect/artifacts.py`, `tasks/write_results.py` and
+   `flows/python/results.py`. An output decides on layout and escaping, but not on the claims.
+
+The builders
+------------
+
+- `of_points`: points side by side, from a `Report` of `inference`. `in_detail` adds the
+  tables that `quorumlab compare` shows.
+- `of_study` has a study's own figures, which `plotting/` draws with Matplotlib. `words` gives figures and
+  tables the study's titles, and `title_checks` finds the titles that name nothing.
+- `of_changes`: the effects of an edit. `of_inputs`: which inputs matter.
+- `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
+  `terms` marks the names in a table, so that the report and the paper can show the study's titles.
+- `figures` computes the tables of figures, and `charts` draws them and the other charts.
+- `prose` has the parts of the text on methods for a paper.
+
+For example, this is all that a new kind of study must return to appear in every output:
+
+    Findings(Answer("When is the queue too long?", (Statement("From a rate of 0.9 on"),), ()))
+
+`tests/integration/flows/test_new_method.py` adds a kind of study in that way.
+"""

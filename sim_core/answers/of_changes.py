@@ -1,0 +1,406 @@
+"""The effects of an edit on the results, point by point."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.of_points import FEW_ROWS, MARKS
+from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.answers.terms import point_term, result_term
+from quorumlab.sim_core.inference.comparison import Comparison, most_significant
+from quorumlab.sim_core.inference.factors import points_of
+from quorumlab.sim_core.inference.formatting import (
+    distinct,
+    number_format,
+    percent,
+    plain,
+    probability,
+    some,
+)
+from quorumlab.sim_core.inference.regression import (
+    OTHER_UNITS,
+    Regression,
+    defined,
+    is_changed,
+    is_worse,
+)
+from quorumlab.sim_core.inference.statements import Answer, Statement
+from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.inference.verdicts import Verdict
+from quorumlab.sim_core.results.measurements import is_measured
+from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.results.survivors import LOST
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression
+from quorumlab.sim_core.settings.metrics.names import own_name
+from quorumlab.sim_core.settings.metrics.outcomes import as_subject
+from quorumlab.sim_core.text.messages import shortened
+
+MAX_METRICS = 4
+MAX_SUBJECT = 40
+LEADING = "leading changes"
+"""The key in `analyses` for the comparisons of the answer's leading metric."""
+UNSURE = {
+    Verdict.UNTESTED: "differs from before {}, and cannot be tested",
+    Verdict.INCOMPLETE: "differs from before {}, and missing values leave it inconclusive",
+    Verdict.UNDEFINED: "cannot be compared {}",
+    Verdict.TOO_FEW: "differs from before {}, but is inconclusive",
+    Verdict.NO_DIFFERENCE: "shows no relevant difference from before {}",
+}
+Runs = Sequence[RunRecord]
+
+
+def findings_of_changes(
+    heading: str, found: Regression, before: Runs, after: Runs, alpha: float
+) -> Findings:
+    """Return a statement on each metric that has moved. If none has, the heading says so.
+
+    Args:
+        heading: The heading of the answer.
+        found: The comparison of the two sets of runs.
+        before: The runs before the edit.
+        after: The runs after the edit.
+        alpha: The significance level, for the legend.
+    """
+    by_metric: dict[str, list[Comparison]] = {}
+    for change in found.comparisons:
+        if (change.point, change.metric) in found.moved and change.verdict != Verdict.EQUAL:
+            by_metric.setdefault(change.metric, []).append(change)
+    shown = Counter(
+        change.metric for change in (*found.comparisons, *found.overall) if change.is_finding
+    )
+    worse = {change.metric for change in (*found.comparisons, *found.overall) if is_worse(change)}
+    changed = {change.metric for change in found.changed}
+    ranked = sorted(
+        by_metric,
+        key=lambda metric: (
+            metric not in worse,
+            metric not in changed,
+            not shown[metric],
+            found.place_of(metric),
+        ),
+    )
+    statements = [
+        statement
+        for metric in ranked[:MAX_METRICS]
+        for statement in _of_metric(by_metric[metric], found)
+    ]
+    statements += _of_others(found, ranked, after)
+    n_points = len({change.point for change in found.comparisons})
+    gaps = list(_gaps(found, before, after))
+    if not statements:
+        scope = ""
+        if n_points < len({run.label for run in after}):
+            points = "points" if n_points > 1 else "point"
+            scope = f" at the {n_points:,} {points} with results in both"
+        heading += f". No metric has moved{scope}" if n_points else ". No metric can be compared"
+    moved = [change for metric in ranked for change in by_metric[metric]]
+    pairs = "Runs are paired by seed"
+    if not all(change.found.is_paired for change in moved):
+        pairs = "Points that share few seeds or none are compared as independent samples"
+    legend = (
+        f"{pairs}. ± is the {percent(1 - alpha)} margin, and p allows for all points and metrics."
+    )
+    is_many = len(moved) > FEW_ROWS
+    layout = layout_of(points_of([*found.partners], after)) if is_many else None
+    notes = (legend,) if moved else ()
+    answer = Answer(heading, (*statements, *map(Statement, gaps)), notes, legend)
+    return Findings(
+        PointWords.of(after).in_answer(answer),
+        analyses={LEADING: by_metric[ranked[0]]} if ranked else {},
+        tables=[_table(moved, MAX_ROWS)] if moved else [],
+        short_tables=[_table(moved, FEW_ROWS)] if moved else [],
+        glance=_map(layout, found, ranked[0]) if layout and _is_plane(layout) else None,
+    )
+
+
+def _of_others(regression: Regression, ranked: Sequence[str], runs: Runs) -> Iterator[Statement]:
+    """Name the metrics that have no statement of their own. Times are left out, as they always move."""
+    moved = {name for _, name in regression.moved} - regression.other_units.keys()
+    shown = {
+        comparison.metric
+        for comparison in (*regression.comparisons, *regression.overall)
+        if comparison.is_finding
+    }
+    groups = {
+        "also changed": [name for name in ranked[MAX_METRICS:] if name in shown],
+        "moved, but not clearly": [name for name in ranked[MAX_METRICS:] if name not in shown],
+        "moved, and not tested": sorted(
+            name
+            for name in moved - {*ranked}
+            if not is_measured(runs, name) and own_name(name) not in ranked
+        ),
+    }
+    if ranked or any(groups.values()):
+        groups["as before"] = [
+            *dict.fromkeys(
+                comparison.metric
+                for comparison in regression.comparisons
+                if comparison.metric not in moved
+            )
+        ]
+    parts = [f"{heading}: {some(names)}" for heading, names in groups.items() if names]
+    if parts:
+        yield Statement("; ".join(parts))
+
+
+def _other_curves(regression: Regression, before: Runs, after: Runs) -> list[str]:
+    """Return the series that end as before, but have a different peak or mean."""
+    old_courses = {(run.label, run.pairing, run.horizon): run.courses for run in before}
+    names = {
+        name
+        for run in after
+        for name, old_course in old_courses.get(
+            (regression.partners.get(run.label, ""), run.pairing, run.horizon), {}
+        ).items()
+        if run.courses.get(name, old_course)[:2] != old_course[:2]
+    }
+    moved = {name for _, name in regression.moved}
+    return sorted(
+        names - moved - {outcome.metric for outcome in regression.outcomes if outcome.name in moved}
+    )
+
+
+def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[Statement]:
+    """Yield the established changes of a metric, and statements on the unsettled ones."""
+    metric = moved[0].metric
+    subject = as_subject(moved[0].words or moved[0].metric)
+    n_points = sum(comparison.metric == metric for comparison in regression.comparisons)
+    groups = {
+        verdict: [comparison for comparison in moved if comparison.verdict == verdict]
+        for verdict in (Verdict.WORSE, *MARKS, *UNSURE)
+    }
+    verdicts = [verdict for verdict in groups if verdict in MARKS and groups[verdict]]
+    verdicts.sort(key=lambda verdict: not any(map(is_changed, groups[verdict])))
+    is_everywhere = sum(len(groups[verdict]) for verdict in verdicts) == len(moved)
+    overall = [
+        comparison
+        for comparison in regression.overall
+        if comparison.metric == metric and not is_everywhere
+    ]
+    for comparison in overall:
+        lead = f"{subject} is {comparison.verdict}"
+        text = f"{lead} than {_then(comparison)} on average over the points: {_figures(comparison)}"
+        yield Statement(text, comparison.caution, lead, comparison.verdict, aside=_size(comparison))
+    for verdict in verdicts:
+        lead = f"{subject} is {verdict}"
+        # The count must be that of `Regression.worse`.
+        group = [*filter(is_worse, groups[verdict])] or groups[verdict]
+        (where, largest) = _largest(group, n_points)
+        text = f"{lead} than {_then(largest)} {where}{_example(group, largest)}"
+        if n_slight := len(groups[verdict]) - len(group):
+            text += f". At {n_slight:,} more, the loss is within the smallest effect"
+        n_open = len(groups[Verdict.TOO_FEW])
+        if n_open and verdict == verdicts[-1]:
+            text += f". It is inconclusive at {n_open:,} more"
+        yield Statement(text, largest.caution, lead, verdict, aside=_size(largest))
+    for verdict in filter(groups.get, UNSURE):
+        if verdict in (Verdict.TOO_FEW, Verdict.NO_DIFFERENCE) and (verdicts or overall):
+            continue
+        where, largest = _largest(groups[verdict], n_points)
+        text = f"{subject} {UNSURE[verdict].format(where)}{_example(groups[verdict], largest)}"
+        if verdict == Verdict.TOO_FEW:
+            text = _inconclusive(groups[verdict], where, largest)
+            n_small = len(groups[Verdict.NO_DIFFERENCE])
+            if n_small:
+                text += f". At {n_small:,} more, the change is too small to matter"
+        yield Statement(text, largest.caution)
+        verdicts.append(verdict)
+
+
+def in_brief(regression: Regression) -> str:
+    """Return the leading change in a few words, such as `stock 50 → 30`, or "" if there is none."""
+    changed = regression.changed
+    if regression.lost and not any(map(is_worse, changed)):
+        return regression.lost[0]
+    if not changed:
+        return ""
+    alike = [each for each in changed if is_worse(each) == is_worse(changed[0])]
+    metrics = sorted({each.metric for each in alike}, key=regression.place_of)
+    _, largest = _largest([each for each in alike if each.metric == metrics[0]], len(alike))
+    was, now = _means(largest)
+    subject = as_subject(shortened(largest.words or largest.metric, MAX_SUBJECT))
+    text = f"{subject} {was} → {now} {largest.meaning.unit}".rstrip()
+    return f"{text}, and {len(metrics) - 1} more" if metrics[1:] else text
+
+
+def _then(comparison: Comparison) -> str:
+    """Return `before`, or `in NAME` for a result of a scheduled study that has kept an older reference."""
+    return comparison.baseline.removeprefix(f"{comparison.point} ")
+
+
+def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) -> str:
+    """Describe an inconclusive change, with its direction if the points agree.
+
+    The advice gives a number of replicates only if the size of the change is clear.
+    """
+    directions = {
+        "higher" if (comparison.found.difference or 0) > 0 else "lower" for comparison in group
+    }
+    text = UNSURE[Verdict.TOO_FEW].format(where)
+    if len(directions) == 1 and all(comparison.found.difference for comparison in group):
+        text = f"seems {directions.pop()} than before {where}, but that is inconclusive"
+    is_vague = largest.replicates_to_settle is None and largest.found.sd
+    advice = "add replicates to distinguish it from chance" if is_vague else largest.advice
+    return (
+        f"{as_subject(largest.words or largest.metric)} {text}{_example(group, largest)}; {advice}"
+    )
+
+
+def _largest(group: Sequence[Comparison], n_points: int) -> tuple[str, Comparison]:
+    """Return where a verdict holds, and the largest of its changes."""
+    largest = max(group, key=lambda comparison: abs(comparison.found.difference or 0.0))
+    if len(group) == 1:
+        return f"at {largest.point}", largest
+    if len(group) < n_points:
+        return f"at {len(group):,} of {n_points:,} points", largest
+    return "at both points" if n_points == 2 else f"at all {n_points:,} points", largest
+
+
+def _example(group: Sequence[Comparison], largest: Comparison) -> str:
+    where = f"; most at {largest.point}" if len(group) > 1 else ""
+    return f"{where}: {_figures(largest)}"
+
+
+def _means(comparison: Comparison) -> list[str]:
+    means = comparison.found.baseline_mean, comparison.found.mean
+    return distinct([math.nan if mean is None else mean for mean in means])
+
+
+def _evidence(comparison: Comparison) -> str:
+    if comparison.is_fact:
+        return "in every run"
+    return "not tested" if comparison.p_adjusted is None else probability(comparison.p_adjusted)
+
+
+def _size(comparison: Comparison) -> str:
+    return f"{comparison.amount}, {_evidence(comparison)}"
+
+
+def _figures(comparison: Comparison) -> str:
+    was, now = _means(comparison)
+    return f"from {was} to {now} {comparison.meaning.unit}".rstrip() + f" ({_size(comparison)})"
+
+
+def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
+    """Describe the results, points and metrics that only one of the two sets of runs has."""
+    old_states = {(run.label, run.pairing): run.state for run in before}
+    states = [
+        (run, old_states.get((regression.partners.get(run.label, ""), run.pairing)))
+        for run in after
+    ]
+    changed = {
+        "now fail": [
+            run.label
+            for run, old_state in states
+            if run.state in LOST and old_state == State.FINISHED
+        ],
+        "no longer fail": [
+            run.label
+            for run, old_state in states
+            if run.state == State.FINISHED and old_state in LOST
+        ],
+    }
+    for change, labels in changed.items():
+        if len(labels) == 1:
+            yield f"1 run {change}s, at {some(labels)}"
+        elif labels:
+            yield f"{len(labels):,} runs {change}, at {some([*dict.fromkeys(labels)])}"
+    curves = _other_curves(regression, before, after)
+    if curves:
+        yield f"the curve of {some(curves)} has changed before its last step"
+    if regression.other_units:
+        yield f"{OTHER_UNITS.lower()}: {', '.join(regression.other_units.values())}"
+    added = {*meanings_of(after).added}
+    new_metrics = defined(after) - added
+    kept = {*regression.partners.values()}
+    old_metrics = {
+        name
+        for name in defined(before) - added
+        if name in new_metrics or not parse_expression(name)
+    }
+    if regression.lost and not changed["now fail"] and old_metrics <= new_metrics:
+        first, *others = regression.lost
+        yield f"{first}, and {len(others):,} more" if others else first
+    gone = dict.fromkeys(run.label for run in before if run.label not in kept)
+    alone = {
+        "new points": [run.label for run in after if run.label not in regression.partners],
+        "points that are gone": list(map(PointWords.of(before).in_text, gone)),
+        "new metrics": sorted(new_metrics - old_metrics) if old_metrics else [],
+        "metrics that are gone": sorted(old_metrics - new_metrics) if new_metrics else [],
+    }
+    parts = [
+        f"{heading}: {some([*dict.fromkeys(names)])}" for heading, names in alone.items() if names
+    ]
+    if parts:
+        yield "; ".join(parts)
+
+
+def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
+    worse = {comparison.metric for comparison in moved if is_worse(comparison)}
+    rows = [
+        Row(
+            point_term(comparison.point),
+            [
+                result_term(comparison.metric),
+                *_means(comparison),
+                comparison.amount,
+                _evidence(comparison),
+                _word(comparison, has_larger_loss=comparison.metric in worse),
+            ],
+            MARKS[comparison.verdict][1] if comparison.is_finding else "",
+        )
+        for comparison in most_significant(moved, n_rows)
+    ]
+    heads = "point", "metric", "before", "now", "change", "p", "verdict"
+    note = ""
+    if len(moved) > n_rows:
+        note = f"the {n_rows} most significant of {len(moved):,}; use --csv or --json for all"
+    return ReportTable("Changes", heads, rows, note, optional=("before", "p"))
+
+
+def _word(comparison: Comparison, *, has_larger_loss: bool) -> str:
+    word = "inconclusive" if comparison.verdict == Verdict.TOO_FEW else str(comparison.verdict)
+    if has_larger_loss and comparison.verdict == Verdict.WORSE and not is_worse(comparison):
+        word = "slightly worse"
+    if comparison.verdict == Verdict.NO_DIFFERENCE:
+        word = f"within ±{plain(comparison.smallest_effect)}"
+    return f"{word} (caution)" if comparison.caution and comparison.is_finding else word
+
+
+def _is_plane(layout: Layout) -> bool:
+    return layout.is_grid and len(layout.factors) == 2
+
+
+def _map(layout: Layout, regression: Regression, metric: str) -> ReportTable:
+    """Return the changes of a metric over two factors."""
+    axes = layout.down_and_across(0, 1)
+    down, across = (layout.factors[axis] for axis in axes)
+    by_point = {
+        comparison.point: comparison
+        for comparison in regression.comparisons
+        if comparison.metric == metric
+    }
+    form = number_format(
+        [0.0, *(comparison.found.difference or 0.0 for comparison in by_point.values())]
+    )
+    values = [[math.nan] * len(across.levels) for _ in down.levels]
+    texts = [["-"] * len(across.levels) for _ in down.levels]
+    for label, (row, column) in zip(layout.labels, layout.codes[:, axes], strict=True):
+        change = by_point[label].found.difference if label in by_point else None
+        if change is not None:
+            values[row][column] = change
+            mark = "*" if by_point[label].is_finding else ""
+            texts[row][column] = f"{mark}{change:+z{form}}"
+    rows = [
+        Row(down.text(level), texts[index], values=values[index])
+        for index, level in enumerate(down.levels)
+    ]
+    title = f"Change of {metric}, with a column for each {across.name}"
+    if any(comparison.is_finding for comparison in by_point.values()):
+        title += " (* more than chance)"
+    return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)

@@ -1,0 +1,58 @@
+"""The findings on which inputs matter: tornados, shares of variance and the value of information."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.inference.answer import MAX_FINDINGS
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.formatting import percent, plain
+from quorumlab.sim_core.inference.further import on_inputs
+from quorumlab.sim_core.inference.statements import Answer, Statement, of_tornados, stated
+from quorumlab.sim_core.results.uncertainty.ranges import FEWEST_DRAWS
+
+SENSITIVITY = "sensitivity.json"
+
+
+def findings_of_inputs(report: Report) -> Findings:
+    """Return a table for each tornado, each difference that varies, and each choice."""
+    tables = list(_tables(report))
+    document = report.to_json()
+    nothing = f"Nothing varies, runs are missing, or there are fewer than {FEWEST_DRAWS} draws."
+    texts = [claim.text for claim in on_inputs(report)] if tables else [nothing]
+    answer = Answer("Which input matters?", tuple(map(Statement, texts)), ())
+    if report.tornados:
+        swings = of_tornados(report.tornados[:MAX_FINDINGS])
+        answer = Answer("Which factor matters?", (*swings, *map(stated, on_inputs(report))), ())
+    return Findings(
+        answer,
+        tables=tables,
+        short_tables=tables,
+        documents={SENSITIVITY: {key: document[key] for key in ("tornados", "uncertainty")}},
+    )
+
+
+def _tables(report: Report) -> Iterator[ReportTable]:
+    for tornado in report.tornados:
+        rows = [
+            Row(
+                swing.factor,
+                [plain(swing.low), str(swing.low_at), plain(swing.high), str(swing.high_at)],
+            )
+            for swing in tornado.swings
+        ]
+        title = f"{tornado.subject} ({plain(tornado.base)} at the base)"
+        yield ReportTable(title, ("factor", "lowest", "at", "highest", "at"), rows)
+    uncertainty = report.uncertainty
+    if uncertainty is None:
+        return
+    for influence in uncertainty.influences:
+        between = f" of {influence.point} minus {influence.baseline}" if influence.baseline else ""
+        rows = [Row(key, [percent(round(share, 2))]) for key, share in influence.shares.items()]
+        yield ReportTable(influence.metric + between, ("input", "share of the variance"), rows)
+    for worth in uncertainty.information:
+        gains = {"all, and chance" if uncertainty.has_own_chance else "all": worth.perfect}
+        rows = [Row(key, [plain(gain)]) for key, gain in (gains | worth.by_input).items()]
+        yield ReportTable(f"Value of information in {worth.metric}", ("known", "gain"), rows)

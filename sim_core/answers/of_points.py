@@ -1,0 +1,302 @@
+"""The findings about points that stand side by side, in experiments or in another program's table.
+
+`compared` covers the whole path from stored runs to `Findings`: it chooses the outcomes, compares
+the points, and reads the bands of their curves. `findings_of_points` is its last step, for callers
+that have a `Report` already or compare nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cache, partial
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.point_tables import (
+    are_numbered,
+    means_of,
+    settings_in_words,
+)
+from quorumlab.sim_core.answers.point_words import NUMBERED, PointWords
+from quorumlab.sim_core.answers.shapes_table import shapes_table
+from quorumlab.sim_core.answers.sweep_tables import effects_table, glance_at
+from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.answers.terms import (
+    phrase,
+    point_term,
+    result_term,
+)
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.figures.charts.sections import Section
+from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.inference.comparison import most_significant
+from quorumlab.sim_core.inference.explanations import (
+    PERCENTILE_HEADS,
+    RANKING_HEADS,
+    comparison_tables,
+    figures_of,
+    percentile_rows,
+    ranking_rows,
+    short_verdict,
+    size_of,
+)
+from quorumlab.sim_core.inference.factors import (
+    factors_of,
+    factors_of_runs,
+    point_results,
+)
+from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.formatting import plain
+from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.inference.statements import Answer, Statement
+from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.inference.verdicts import Verdict
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.results.frames import StepsOf
+from quorumlab.sim_core.results.intervals import Interval
+from quorumlab.sim_core.results.interventions import change_steps
+from quorumlab.sim_core.results.records import RunRecord, meanings_of, records_where
+from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.runs.slices import Where, in_words
+from quorumlab.sim_core.settings.experiment import TimeConfig
+from quorumlab.sim_core.text.escaping import for_file
+
+if TYPE_CHECKING:  # slow to import
+    from quorumlab.sim_core.figures.charts.views import Views
+MAX_STATEMENTS = 12
+MAX_LEADING = 4
+FEW_ROWS = 12
+"""More points are shown by their factors, even if verdicts are the answer."""
+NOT_COMPARED = Answer("Results", (), ())
+MARKS = {
+    Verdict.BETTER: ("●", "good"),
+    Verdict.WORSE: ("✖", "bad"),
+    Verdict.HIGHER: ("▶", "other"),
+    Verdict.LOWER: ("◀", "other"),
+}
+"""Symbol and CSS class of each verdict. The symbols match the charts."""
+
+
+def compared(
+    ledger: Ledger,
+    labels: Sequence[str],
+    records: Sequence[RunRecord],
+    question: Question,
+    time: TimeConfig,
+    intervals: Sequence[Mapping[str, Interval]] = (),
+) -> Findings:
+    """Return the findings on a question about stored runs.
+
+    Args:
+        ledger: The ledger that stores the runs.
+        labels: The labels of the points.
+        records: The runs of these points.
+        question: The question, including its baseline and slice.
+        time: The time axis of the steps.
+        intervals: The intervals of each point by metric, if they are already known.
+
+    Raises:
+        UserError: a point or a metric is unknown.
+    """
+    if question.leaves_outcomes_open and not meanings_of(records).outcomes:
+        records = with_stored_outcomes(ledger, records)
+        intervals = ()
+    if question.where:  # after the choice of outcomes, so that all slices share them
+        records = records_where(records, question.where)
+        intervals = ()
+        all_labels = labels
+        labels = list(dict.fromkeys(record.label for record in records))
+        if question.baseline in {*all_labels} - {*labels}:
+            raise UserError(
+                f"the baseline {question.baseline} is not among the points where {in_words(question.where)}. "
+                "Choose another baseline, or another slice with --where"
+            )
+    report = compare(records, labels, question)
+    if question.with_bands:
+        from quorumlab.sim_core.inference.stored_bands import with_bands  # imports pandas
+
+        report = replace(report, bands=with_bands(report, ledger, records, time).bands)
+    return of_slice(findings_of_points(labels, records, report, time, intervals), question.where)
+
+
+def of_slice(found: Findings, where: Where) -> Findings:
+    """Return findings whose heading says which slice they are about."""
+    if not where:
+        return found
+    heading = found.answer.heading
+    start = heading.removesuffix("?")
+    heading = f"{start}, where {in_words(where)}{heading[len(start) :]}"
+    return replace(found, answer=replace(found.answer, heading=heading))
+
+
+def findings_of_points(
+    labels: Sequence[str],
+    records: Sequence[RunRecord],
+    report: Report | None,
+    time: TimeConfig | None = None,
+    intervals: Sequence[Mapping[str, Interval]] = (),
+) -> Findings:
+    """Return the answer, tables and charts for the given points.
+
+    Args:
+        labels: The labels of the points.
+        records: The runs of these points.
+        report: The comparison of the points, or None if they were not compared.
+        time: The time axis of the steps, or None for the default.
+        intervals: The intervals of each point by metric, if they are already known.
+    """
+    points = point_results(labels, records, intervals)
+    answer = NOT_COMPARED
+    tables = [means_of(points, meanings_of(records))]
+    overview = tables[:1]
+    sweep = report.sweep if report else None
+    glance = None
+    if report is not None:
+        answer = _with_settings(answer_of(report, MAX_STATEMENTS), labels, records)
+        tables += map(ranking_table, report.rankings)
+        answer = replace(answer, notes=(*answer.notes, *meanings_of(records).notes))
+        answer = PointWords(points).in_answer(answer)
+        tables += [*comparisons_of(report), *further_tables(report)]
+        overview += percentile_tables(report)
+    if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
+        glance = glance_at(sweep, {point.label: point.intervals for point in points})
+    if report and sweep and (report.is_sweep or len(sweep.layout.factors) > 1):
+        tables[1:1] = [table for table in [effects_table(sweep)] if table.rows]
+    layout = sweep.layout if sweep else layout_of(points)
+    layout = layout or Layout(tuple(labels), tuple(factors_of(points)), False, True)
+
+    @cache
+    def views() -> Views:
+        from quorumlab.sim_core.figures.charts.views import Views  # slow
+        from quorumlab.sim_core.figures.tables.source import Source
+
+        means = {point.label: point.intervals for point in points}
+        return Views(layout, Source(records, sweep, time=time or TimeConfig(), known_means=means))
+
+    def charts(steps_of: StepsOf) -> Iterator[Section]:
+        from quorumlab.sim_core.figures.charts.gallery import sections  # slow
+
+        return sections(points, report, steps_of, views())
+
+    figure = for_file(sweep.figure) if report and sweep and report.is_sweep else "intervals"
+    if change_steps(records):
+        figure = "intervention"
+    return Findings(
+        answer,
+        tables=tables,
+        charts=charts,
+        comparison=report,
+        short_answer=answer.statements[:MAX_LEADING] if report and report.is_sweep else (),
+        short_tables=overview,
+        main_files={"plot": f"plots/{figure}.png"},
+        glance=glance,
+        shapes=partial(shapes_table, sweep) if report and sweep and report.is_sweep else None,
+        views=views if layout.factors and any(record.metrics for record in records) else None,
+    )
+
+
+def _with_settings(answer: Answer, labels: Sequence[str], records: Sequence[RunRecord]) -> Answer:
+    """Give a numbered point its settings in the first statement that names it."""
+    factors = factors_of_runs(labels, records) if are_numbered(labels) else []
+    if not factors:
+        return answer
+    unnamed = {label: index for index, label in enumerate(labels) if NUMBERED.fullmatch(label)}
+
+    def explained(statement: Statement) -> Statement:
+        meant = "; ".join(
+            f"{label} has {settings_in_words(factors, unnamed.pop(label))}"
+            for label in statement.points
+            if label in unnamed
+        )
+        return statement._replace(claim=f"{statement.claim}. {meant}") if meant else statement
+
+    return replace(answer, statements=tuple(map(explained, answer.statements)))
+
+
+def ranking_table(ranking: Ranking, n_rows: int = MAX_ROWS) -> ReportTable:
+    """Return the table of a ranking."""
+    rows = [
+        Row(point_term(label), cells, "good" if standing.can_be_best else "")
+        for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
+    ]
+    truncation_note = f"the best {n_rows} of {len(rows):,} points; use --json for all"
+    title = phrase("Ranking by {}", result_term(ranking.metric))
+    return ReportTable(
+        title, RANKING_HEADS, rows[:n_rows], truncation_note if rows[n_rows:] else ""
+    )
+
+
+def comparisons_of(report: Report) -> list[ReportTable]:
+    """Return the comparison tables."""
+    tables = []
+    figures = figures_of(report)
+    for part in comparison_tables(report):
+        is_of_point = part.first == "metric"
+        subject = point_term(part.subject) if is_of_point else result_term(part.subject)
+        rows = [
+            Row(
+                result_term(comparison.metric) if is_of_point else point_term(comparison.point),
+                [
+                    size_of(comparison),
+                    *(figure(comparison) for figure in figures.values()),
+                    short_verdict(comparison),
+                ],
+                MARKS[comparison.verdict][1] if comparison.is_finding else "",
+            )
+            for comparison in most_significant(part.rows, MAX_ROWS)
+        ]
+        truncation_note = (
+            f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
+        )
+        tables.append(
+            ReportTable(
+                phrase("{} against {}", subject, point_term(report.baseline)),
+                (part.first, "n", *figures, "verdict"),
+                rows,
+                truncation_note if len(rows) < len(part.rows) else "",
+                optional=("saved", "d", "higher in", "baseline", "mean"),
+            )
+        )
+    return tables
+
+
+def percentile_tables(report: Report) -> Iterator[ReportTable]:
+    """Yield the table of percentiles across runs, if any were asked for."""
+    rows = percentile_rows(report)
+    if rows:
+        truncation_note = (
+            f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
+        )
+        cells = [
+            Row(result_term(metric), [point_term(label), *rest])
+            for metric, label, *rest in rows[:MAX_ROWS]
+        ]
+        yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, truncation_note)
+
+
+def further_tables(report: Report) -> Iterator[ReportTable]:
+    """Yield the tables of percentiles, and of a trade-off with prices."""
+    yield from percentile_tables(report)
+    tradeoff = report.tradeoff
+    if tradeoff is not None and tradeoff.is_priced:
+        cells = [
+            Row(
+                point_term(option.label),
+                [
+                    plain(tradeoff.means(option)[0]),
+                    f"{tradeoff.means(option)[1]:,.5g}",
+                    "{} ({})".format(*tradeoff.price(option)).removesuffix(" ()"),
+                    phrase("dominated by {}", point_term(option.dominated_by))
+                    if option.dominated_by
+                    else "on the frontier"
+                    if option.is_on_frontier
+                    else "best at no price",
+                ],
+            )
+            for option in tradeoff.options[:MAX_ROWS]
+        ]
+        metrics = list(map(result_term, tradeoff.metrics))
+        heads = ("point", *metrics, "cost per unit", "verdict")
+        yield ReportTable(phrase("{} against {}", *metrics), heads, cells)

@@ -1,0 +1,125 @@
+"""The figures that a study names. `tasks/report/study_figures.py` draws them, in place of the default charts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.title_checks import doubts_of_figure, has_titles, title_doubts
+from quorumlab.sim_core.results.categories import category_names, shares_of_category
+from quorumlab.sim_core.results.frames import StepsOf
+from quorumlab.sim_core.results.records import RunRecord, metric_names, settings_by_label
+from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.slices import Where, conditions_of
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.figures import Figure
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.escaping import for_file
+
+if TYPE_CHECKING:  # they are slow to import
+    from quorumlab.sim_core.figures.tables.source import Source
+    from quorumlab.sim_core.ledger.store import Ledger
+
+FIGURES = "Figures"
+"""The title of their section."""
+
+
+def within(figure: Figure, where: Where) -> Figure:
+    """Restrict a figure to a study's slice. If both name a factor, the figure's values apply."""
+    figure_conditions = conditions_of(figure.where)
+    named = set(map(plain_name, figure_conditions))
+    study_conditions = {
+        name: values
+        for name, values in conditions_of(where).items()
+        if plain_name(name) not in named
+    }
+    return figure.model_copy(update={"where": study_conditions | figure_conditions})
+
+
+def figures_of(config: ExperimentConfig) -> dict[str, Figure]:
+    """Return the figures that a study describes with fields, each in the study's slice."""
+    where = config.comparison.where
+    named = config.named_figures.items()
+    return {name: within(figure, where) for name, figure in named if isinstance(figure, Figure)}
+
+
+def source_of(
+    found: Findings,
+    results: ExperimentResults,
+    ledger: Ledger,
+    config: ExperimentConfig,
+    steps_of: StepsOf,
+) -> Source:
+    """Return the source of an experiment's figures: its runs with their outcomes.
+
+    Args:
+        found: The findings, which provide the sweep and the outcomes.
+        results: The results to use if the findings have no outcomes.
+        ledger: The ledger that stores the runs.
+        config: The configuration of the study.
+        steps_of: The reader of the runs' steps.
+    """
+    from quorumlab.sim_core.figures.tables.source import Source  # slow
+
+    sweep = found.comparison.sweep if found.comparison else None
+    outcomes = found.outcomes or results
+    means = dict(zip(outcomes.labels, outcomes.points, strict=True))
+    time = config.output.time
+    return Source(outcomes.records, sweep, ledger, steps_of, time, config.has_bands, means)
+
+
+def with_figures(
+    found: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
+) -> Findings:
+    """Return findings with the files of the study's figures, and with warnings about its titles.
+
+    Args:
+        found: The findings to extend.
+        results: The results of the experiment.
+        ledger: The ledger, from which the names of series are read.
+        config: The configuration, with the figures and titles.
+    """
+    found = replace(
+        found, warnings=(*found.warnings, *_title_doubts(found, results, ledger, config))
+    )
+    figures = config.named_figures
+    if not figures:
+        return found
+    files = [f"plots/{for_file(name, figures)}.png" for name in figures]
+    return replace(found, main_files={**found.main_files, "plot": files[0]}, figure_files=files)
+
+
+def _title_doubts(
+    findings: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
+) -> list[Doubt]:
+    if not has_titles(config):
+        return []
+    runs = (findings.outcomes or results).records
+    finished = list({run.label: run for run in runs if run.state == State.FINISHED}.values())
+    if not finished:
+        return []
+    settings = settings_by_label(results.records)
+    names = _result_names(runs)
+    if not title_doubts(config, settings, names):  # the series cost a query
+        return []
+    from quorumlab.sim_core.results.series import stored_series  # a table's report has no ledger
+
+    return title_doubts(config, settings, [*names, *stored_series(ledger, finished)])
+
+
+def unused_titles(figure: Figure, source: Source) -> list[str]:
+    """Return a warning for each title of a single figure that names nothing."""
+    if not figure.titles:
+        return []
+    names = [*_result_names(source.runs), *source.series, source.time.unit]
+    return list(map(str, doubts_of_figure(figure, source.settings, names)))
+
+
+def _result_names(runs: Sequence[RunRecord]) -> list[str]:
+    categories = category_names(runs)
+    shares = [share for name in categories for share in shares_of_category(runs, name)]
+    return [*metric_names(runs), *categories, *shares]

@@ -1,0 +1,89 @@
+"""Draw the table of a figure with Altair: for `Results.plot`, for pages, and for the default charts.
+
+The table comes from `figures/tables`. `encodings.py` turns its rows into the chart's data, and `layers.py`
+places them. `figures/plotting` draws the same tables with Matplotlib.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import altair as alt
+
+from quorumlab.sim_core.figures.charts.assembly import as_chart, in_panels
+from quorumlab.sim_core.figures.charts.encodings import Encodings
+from quorumlab.sim_core.figures.charts.layers import layers_of
+from quorumlab.sim_core.figures.charts.sections import FigureChart
+from quorumlab.sim_core.figures.charts.view_parts import (
+    Spec,
+)
+from quorumlab.sim_core.figures.tables.source import Source
+from quorumlab.sim_core.figures.tables.table import FigureTable
+from quorumlab.sim_core.settings.figures import Figure
+from quorumlab.sim_core.text.math_titles import as_plain
+
+
+def draw(figure: Figure, source: Source) -> FigureChart:
+    """Return the chart that a figure describes, with its tables.
+
+    Raises:
+        UserError: A factor or a result is unknown, or the fields do not go together.
+    """
+    from quorumlab.sim_core.figures.tables.tabulate import tables_of
+
+    return chart_of(tables_of(figure, source))
+
+
+def chart_of(tables: Sequence[FigureTable]) -> FigureChart:
+    """Return the chart of a figure, given the table of each of its outcomes."""
+    if len(tables) == 1:
+        return FigureChart(Placement(tables[0]).chart(), tables)
+    # Each outcome has its own range of shades, and each category its own values.
+    independent = ["fill"]
+    placements = [Placement(table) for table in tables]
+    has_own_legend = any(len(table.entries) > 1 or not table.arrangement.colors for table in tables)
+    if has_own_legend or any(placed.styles != placements[0].styles for placed in placements):
+        independent += ["color", "strokeDash", "shape"]
+    panels: list[Any] = [placed.chart() for placed in placements]
+    n_columns = 1 if any(table.arrangement.panels for table in tables) else 2
+    resolve = {"scale": dict.fromkeys(independent, "independent")}
+    return FigureChart(alt.concat(*panels, columns=n_columns, resolve=resolve), tables)
+
+
+def _on_titled_scales(table: FigureTable) -> list[str]:
+    """Return a note for each logarithmic axis that has a study's title.
+
+    Such a title is shown unchanged, without a mention of the scale.
+    """
+    axes = {"colour scale" if table.kind == "map" else "vertical axis": table.y_axis}
+    if table.x_axis is not None and table.kind not in ("map", "phases", "columns"):
+        axes["horizontal axis"] = table.x_axis
+    return [
+        f"the {name} is logarithmic"
+        for name, axis in axes.items()
+        if axis.is_titled and axis.scale != "linear"
+    ]
+
+
+@dataclass(frozen=True)
+class Placement(Encodings):
+    """A table as an Altair chart."""
+
+    def chart(self, *below: Spec) -> alt.TopLevelMixin:
+        """Return the chart. `below` are further layers, under those of the table."""
+        return as_chart(self.specification(*below), self.data)
+
+    def specification(self, *below: Spec) -> Spec:
+        """Return the chart without its data."""
+        table = self.table
+        subtitle = [*map(as_plain, table.notes), *_on_titled_scales(table)]
+        spec: Spec = {"title": {"text": as_plain(table.title), "subtitle": subtitle}}
+        spec |= layers_of(self)
+        layers = spec.pop("layer")
+        n_cells = len(table.arrangement.layout.labels)
+        if table.kind == "scatter" and n_cells > self.max_dots:
+            subtitle.append(f"{self.max_dots:,} of the {n_cells:,} dots are drawn")
+        panels = [self.factors[axis] for axis in table.arrangement.panels]
+        return in_panels(spec, [*below, *layers], panels)

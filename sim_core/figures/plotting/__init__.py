@@ -1,0 +1,21 @@
+"""Draw the tables of a figure with Matplotlib, for a paper. This package places rows, and computes no number.
+
+The tables come from `figures/tables`, and `charts/of_table.py` draws the same tables with Altair. The
+result is an ordinary `matplotlib.figure.Figure` that is not registered with pyplot, so that a
+user's short function can finish it. The picture has no heading and no notes, which belong in its
+caption.
+
+`assembly.figure_of` takes these steps:
+
+1. `style` chooses Matplotlib's settings, and `panels` makes the axes, one for each facet and outcome.
+2. `scales` gives each axis its scale, ticks and title, and each value of a factor its place.
+3. `looks` gives each curve a colour, dashes and a marker, which also differ in grey. `marks` draws the
+   rows of a panel, and `maps` those of a heat map.
+4. `named_steps` and `keys` put the titles of steps and the legend where they hide no mark.
+
+`files` turns any Matplotlib figure into SVG, PNG and PDF, and `read_marks` reads the numbers that a
+user's function has drawn.
+
+For example, `{x: rate, y: wait, color: tills}` becomes one `Axes` with a `Line2D` for each number of tills,
+labelled `1`, `2` and `3`, and an error bar at each rate.
+"""

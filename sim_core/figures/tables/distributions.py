@@ -1,0 +1,178 @@
+"""Tables of the distribution of single runs: box plots and cumulative curves.
+
+Both pool the runs of a mark's points. As with a mean, a mark of a grid is left out if one of its
+points has no value, because that alone would make the mark differ from the others. With
+`relative_to`, each run is divided by its control's mean. Infinite runs count, so a cumulative curve
+ends below 1 if the event never came in some runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.figures.tables.axes import Axis
+from quorumlab.sim_core.figures.tables.finite import is_infinite
+from quorumlab.sim_core.figures.tables.marks import ZERO_CONTROL, Subject, runs_per_point
+from quorumlab.sim_core.figures.tables.table import FigureTable
+from quorumlab.sim_core.figures.tables.values import values_of
+from quorumlab.sim_core.figures.tables.wording import values_axis
+from quorumlab.sim_core.inference.estimates import percentiles_of
+from quorumlab.sim_core.inference.ratios import divided
+from quorumlab.sim_core.results.events import Values
+
+WHISKER = 1.5
+"""Whiskers reach the last run within this many interquartile ranges of the box (Tukey's rule)."""
+MAX_CORNERS = 400
+MAX_OUTLIERS = 50
+
+
+def boxes(subject: Subject) -> FigureTable:
+    """Return a box for each mark: `value` is the median, and `low` and `high` are the whiskers' ends."""
+    runs, words, extra_notes = _runs(subject)
+    box_rows = []
+    for cell, _, values in _of_marks(subject, runs):
+        q1, median, q3 = percentiles_of(values[:, np.newaxis], [25, 50, 75])[:, 0]
+        if is_infinite([q1, q3]).any():
+            is_near = np.ones(len(values), dtype=bool)
+            extra_notes["a box with an infinite quartile is only a dot at its median"] = None
+        else:
+            is_near = (q1 - WHISKER * (q3 - q1) <= values) & (values <= q3 + WHISKER * (q3 - q1))
+        low, high = values[is_near][[0, -1]]
+        n_infinite = int(is_infinite(values).sum())
+        if n_infinite:
+            extra_notes["×: some runs are infinite, and count as such"] = None
+        outliers = _evenly(values[~is_near], MAX_OUTLIERS).tolist()
+        if len(outliers) < (~is_near).sum():
+            extra_notes[
+                f"of more than {MAX_OUTLIERS} outliers, a box shows that many at even ranks"
+            ] = None
+        box_rows.append((cell, median, low, high, len(values), q1, q3, outliers, n_infinite))
+    names = ["cell", "value", "low", "high", "runs", "q1", "q3", "outliers", "missing"]
+    numbers = pd.DataFrame(box_rows, columns=names)
+    rows = subject.rows(numbers.pop("cell").to_numpy(np.intp), 0).join(numbers)
+    axis = values_axis(subject, runs["value"].to_numpy(), is_log="y" in subject.log)
+    on_marks = [f"quartiles and median of the runs{_pooled(subject)}", subject.on_apart("box")]
+    notes = subject.all_notes([*on_marks, *words], *extra_notes)
+    return FigureTable(
+        "boxes", rows, subject.arrangement, subject.entries, axis, subject.heading, notes
+    )
+
+
+def cumulative(subject: Subject) -> FigureTable:
+    """Return the corners of each curve. `share` is the fraction of runs up to `value`.
+
+    Raises:
+        UserError: No run has a finite value.
+    """
+    runs, words, extra_notes = _runs(subject)
+    parts = []
+    for cell, entry, values in _of_marks(subject, runs):
+        on_axis = values[~is_infinite(values)]
+        if len(on_axis) < len(values):
+            extra_notes["infinite runs count in the shares, but have no place on the axis"] = None
+        if not len(on_axis):
+            continue
+        corners = np.unique(on_axis)
+        if len(corners) > MAX_CORNERS:  # at even ranks, no share is off by more than a pixel
+            corners = np.unique(_evenly(on_axis, MAX_CORNERS))
+            extra_notes[f"a curve has at most {MAX_CORNERS} corners"] = None
+        shares = np.searchsorted(values, corners, side="right") / len(values)
+        rows = subject.rows(np.full(len(corners) + 1, cell), entry)
+        parts.append(
+            rows.assign(
+                value=[corners[0], *corners],
+                low=np.nan,
+                high=np.nan,
+                runs=len(values),
+                share=[np.mean(values < corners[0]), *shares],
+            )
+        )
+    if not parts:
+        raise UserError(
+            f"no curve can be drawn, because {subject.heading} is infinite in all runs that have a "
+            "value. Choose another y, or other points with `where`"
+        )
+    on_marks = [f"distribution of the runs{_pooled(subject)}", subject.on_apart("curve")]
+    return FigureTable(
+        "ecdf",
+        pd.concat(parts, ignore_index=True),
+        subject.arrangement,
+        subject.entries,
+        Axis("cumulative share of the runs", has_zero=True),
+        subject.heading,
+        subject.all_notes([*on_marks, *words], *extra_notes),
+        values_axis(subject, runs["value"].to_numpy(), is_log=bool(subject.log)),
+    )
+
+
+def _runs(subject: Subject) -> tuple[pd.DataFrame, list[str], dict[str, None]]:
+    """Return `cell`, `entry` and `value` of each run, notes on the run counts, and other notes.
+
+    Raises:
+        UserError: No run has a value.
+    """
+    cells = pd.DataFrame({"label": subject.labels}).reset_index(names="cell")
+    cells = cells[subject.is_first_of_point]
+    parts = []
+    extra_notes: dict[str, None] = {}
+    marks = subject.arrangement.marks
+    with_values = set[str]()
+    for place, entry in enumerate(subject.entries):
+        runs = cells.merge(values_of(subject.source.finished, entry.name), on="label")
+        if subject.controls is not None:
+            means = subject.source.means_of_survivors(entry.name)
+            divisors = np.array(
+                [means[label].mean for label in subject.controls.labels], dtype=float
+            )
+            runs["value"] = divided(runs["value"].to_numpy(), divisors[runs["cell"]])
+            if (divisors == 0).any():
+                extra_notes[ZERO_CONTROL] = None
+        runs = runs.dropna()
+        with_values.update(runs["label"].unique())
+        if subject.arrangement.layout.is_grid:
+            is_lacking = ~cells["cell"].isin(runs["cell"])
+            runs = runs[~np.isin(marks[runs["cell"]], marks[cells["cell"][is_lacking]])]
+        parts.append(runs.assign(entry=place))
+    runs = pd.concat(parts, ignore_index=True)
+    if runs.empty:
+        raise UserError(
+            f"nothing can be drawn, because a point or its control has no value of {subject.heading}, "
+            "or a control's mean is 0 or infinite. "
+            "Give its factors a role, or leave it out with `where`"
+        )
+    words = [runs_per_point(np.array(runs.groupby(["cell", "entry"]).size()))]
+    n_lacking = cells["label"].nunique() - len(with_values)
+    if n_lacking:
+        words.append(f"points without a value: {n_lacking:,}")
+    return runs, words, extra_notes
+
+
+def _of_marks(subject: Subject, runs: pd.DataFrame) -> Iterator[tuple[int, int, Values]]:
+    """Yield a cell, the entry and the sorted values of each mark that has runs."""
+    arrangement = subject.arrangement
+    cells = arrangement.first_cells[arrangement.marks[runs["cell"]]]
+    keys = [runs["entry"].to_numpy(), arrangement.marks[cells]]
+    for _, mark_runs in runs.assign(cell=cells).groupby(keys):
+        yield (
+            mark_runs["cell"].iloc[0],
+            mark_runs["entry"].iloc[0],
+            np.sort(mark_runs["value"].to_numpy()),
+        )
+
+
+def _pooled(subject: Subject) -> str:
+    arrangement = subject.arrangement
+    return (
+        f", pooled over {arrangement.names(arrangement.averaged)}"
+        if subject.is_pooled.any()
+        else ""
+    )
+
+
+def _evenly(values: Values, max_values: int) -> Values:
+    places = np.linspace(0, len(values) - 1, min(max_values, len(values))).round().astype(int)
+    return np.asarray(values[places], dtype=np.float64)

@@ -1,0 +1,64 @@
+"""The part of a figure's table that a picture can show.
+
+A time until an event is infinite in the runs in which the event never came. Such runs count in every
+statistic: the median of 2, 40 and infinity is 40, and their mean is infinite. A table and its CSV file
+therefore keep infinite numbers. Only the finished marks have to be finite, so both libraries draw
+`finite(table)`. A number that is too large for any axis is treated like an infinite one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+import pandas as pd
+from numpy.typing import ArrayLike
+
+from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
+from quorumlab.sim_core.figures.tables.table import FigureTable
+from quorumlab.sim_core.results.running_sums import Flags
+
+MARKS = (("value",), ("x",), ("trend",), ("low", "high"), ("q1", "q3"), ("x_low", "x_high"))
+"""The columns of each mark. An error bar or a band needs both its ends."""
+INFINITE = (
+    "infinite runs count, but a mark or an error bar that is infinite has no place on the axis"
+)
+
+
+def is_infinite(values: ArrayLike) -> Flags:
+    """Return which values no axis can show, although they are defined."""
+    return np.asarray(np.abs(np.asarray(values, dtype=np.float64)) >= MAX_DRAWN)
+
+
+def on_infinity(rows: pd.DataFrame) -> list[str]:
+    """Return a note if a picture has to leave out some numbers of these rows."""
+    return [INFINITE] if _has_infinity(rows) else []
+
+
+def finite(table: FigureTable) -> FigureTable:
+    """Return a table with gaps in place of its infinite marks."""
+    runs = table.run_rows
+    if runs is not None:
+        runs = _finite_rows(runs)
+        if table.kind != "courses":  # only a line has gaps
+            runs = runs.dropna(subset=[name for name in ("x", "value") if name in runs])
+    return replace(table, rows=_finite_rows(table.rows), run_rows=runs)
+
+
+def _has_infinity(rows: pd.DataFrame) -> bool:
+    return any(is_infinite(rows[name]).any() for mark in MARKS for name in mark if name in rows)
+
+
+def _finite_rows(rows: pd.DataFrame) -> pd.DataFrame:
+    if "outliers" in rows:
+        outliers = rows["outliers"].map(lambda runs: [run for run in runs if abs(run) < MAX_DRAWN])
+        rows = rows.assign(outliers=outliers)
+    if not _has_infinity(rows):
+        return rows
+    rows = rows.copy()
+    for columns in (list(mark) for mark in MARKS if mark[0] in rows):
+        is_beyond = np.asarray(is_infinite(rows[columns]).any(axis=1))
+        rows.loc[is_beyond, columns] = np.nan
+        if "missing" in rows:
+            rows.loc[is_beyond, "missing"] = rows.loc[is_beyond, "missing"].clip(lower=1)
+    return rows

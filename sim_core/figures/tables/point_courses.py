@@ -1,0 +1,328 @@
+"""The numbers of an entry at each step, one cell at a time.
+
+A formula such as `ill / size` is computed for each run, before any mean is taken. Over steps, final values
+are carried forward first. Over a clock, the formula is computed on the run's own rows, and only its result
+is aligned, since `x - exp(-t)` must not join an old `x` with the `t` of another run. A formula of the settings and `step` alone is computed once for each
+point. `relative_to` divides the finished means, as it does over a factor.
+
+The steps of all runs may not fit into memory, so only sums are kept of a point's runs. There are
+two exceptions. The runs of controls are kept, because every point is paired with them. The runs of
+one point at a time are kept for percentiles, or for an estimate other than the mean.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from itertools import groupby
+
+import numpy as np
+
+from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN, drawable
+from quorumlab.sim_core.figures.tables.finite import is_infinite
+from quorumlab.sim_core.figures.tables.marks import (
+    UNBOUNDED,
+    ZERO_CONTROL,
+    MarkSums,
+    Subject,
+    settings_of,
+)
+from quorumlab.sim_core.figures.tables.values import evaluated
+from quorumlab.sim_core.inference.bands import LEVELS
+from quorumlab.sim_core.inference.estimates import Estimate, percentiles_of, relative
+from quorumlab.sim_core.inference.ratios import Pairs, divided, ratios_of
+from quorumlab.sim_core.results.aligned_runs import AlignedRuns, Batch
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.intervals import Samples
+from quorumlab.sim_core.results.per_draw import has_several_seeds
+from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.run_formulas import setting_of
+from quorumlab.sim_core.results.running_sums import Curve, RunningSums
+from quorumlab.sim_core.settings.figures import STEP
+from quorumlab.sim_core.settings.metrics.arithmetic import Formula
+
+Seed = tuple[int, int]
+BANDS = ("low", "q1", "value", "q3", "high")
+"""The column of each of the `LEVELS`."""
+
+
+@dataclass
+class Course:
+    """One entry over time, while its points are read."""
+
+    formula: Formula
+    series: Sequence[str]
+    """The operands that are series. A theory has none."""
+    grid: Values
+    sums: MarkSums
+    is_never_negative: bool = True
+    are_events: bool = True
+    sizes: set[float] = field(default_factory=set)
+    """The numbers of runs that a point has at a step."""
+    notes: dict[str, None] = field(default_factory=dict)
+    of_controls: dict[str, Values] = field(default_factory=dict)
+    """The estimate of each control, by label."""
+
+
+class _PointRuns:
+    """Collects the runs of one point for one entry."""
+
+    def __init__(self, n_places: int, controls: Mapping[str, _PointRuns], *, keeps: bool) -> None:
+        self._sums = RunningSums(MAX_DRAWN)
+        self._sums.add_complete(np.full((1, n_places), np.nan))  # a point may have no runs
+        self._infinite = np.zeros((2, n_places))
+        """The number and the total of the values that the sums leave out."""
+        self._controls = controls
+        self._pairs = {label: [RunningSums() for _ in range(3)] for label in controls}
+        self._keeps = keeps
+        self.runs: dict[Seed, Values] = {}
+
+    def add(self, seeds: Sequence[Seed], values: Values) -> None:
+        self._sums.add_complete(values)
+        is_beyond = is_infinite(values)
+        if is_beyond.any():
+            with np.errstate(over="ignore", invalid="ignore"):  # opposite infinities have no mean
+                self._infinite += is_beyond.sum(axis=0), values.sum(axis=0, where=is_beyond)
+        if self._keeps:
+            self.runs.update(zip(seeds, values, strict=True))
+        lacking = np.full(values.shape[1], np.nan)
+        for label, control in self._controls.items():
+            control_values = np.array([control.runs.get(seed, lacking) for seed in seeds])
+            differences = drawable(values) - drawable(control_values)
+            is_pair = ~np.isnan(differences)
+            for sums, samples in zip(
+                self._pairs[label], (values, control_values, differences), strict=True
+            ):
+                sums.add_complete(np.where(is_pair, samples, np.nan))
+
+    @cached_property
+    def curve(self) -> Curve:
+        """The means, once all runs have been added. An infinite run makes its mean infinite."""
+        curve = self._sums.curve(is_carried=False)
+        n_infinite, total = self._infinite
+        if not n_infinite.any():
+            return curve
+        n = curve.n + n_infinite
+        return curve._replace(
+            n=n,
+            mean=np.where(n_infinite > 0, divided(total, n), curve.mean),
+            sd=np.where(n_infinite > 0, np.nan, curve.sd),
+            are_events=False,
+        )
+
+    def pairs(self, control: str) -> Pairs:
+        curves = [sums.curve(is_carried=False) for sums in self._pairs[control]]
+        if not len(curves[0].n):  # the point has no runs
+            return Pairs(*np.zeros((4, len(self.curve.n))))
+        return Pairs(curves[0].n, *(curve.sd for curve in curves))
+
+    def estimated(self, estimate: Estimate) -> dict[str, Values]:
+        """Return `value`, `low` and `high`. The runs must have been kept."""
+        return estimate.of(np.reshape(list(self.runs.values()), (-1, len(self.curve.n))))
+
+    def percentiles(self) -> Values:
+        """Return the `LEVELS` of the runs as `[5, n_places]`."""
+        runs = list(self.runs.values()) or [np.full(len(self.curve.n), np.nan)]
+        return percentiles_of(np.array(runs), LEVELS)
+
+
+def add_theory(subject: Subject, course: Course, clock: str | None) -> None:
+    """Add a formula of the settings and the step, or the clock, to its sums."""
+
+    def at(label: str) -> Values:
+        operands = {
+            name: course.grid if name == (clock or STEP) else settings_of(subject, [label], name)
+            for name in course.formula.operands
+        }
+        return evaluated(course.formula, operands, (1, len(course.grid)))
+
+    nothing = np.full((1, len(course.grid)), np.nan)
+    for cell, label in enumerate(subject.labels):
+        values = at(label)
+        if subject.controls is not None:
+            values = divided(values, at(subject.controls.labels[cell]))
+        numbers = {"value": values, "low": nothing, "high": nothing, "runs": np.zeros_like(values)}
+        course.sums.add(np.array([cell]), numbers)
+        course.is_never_negative &= not (values < 0).any()
+
+
+def add_runs(
+    subject: Subject, runs: AlignedRuns, courses: Sequence[Course], *, has_bands: bool
+) -> None:
+    """Add the numbers of each cell to the sums of the entries that are results of the runs.
+
+    A plain mean gets the column `sd` instead of an interval, because the type of interval depends
+    on whether all points have only the values 0 and 1.
+
+    Args:
+        subject: The resolved contents of the figure.
+        runs: The reader of the runs' series.
+        courses: The course of each entry. These are updated in place.
+        has_bands: Whether to compute the percentiles of the runs instead of an estimate.
+    """
+    cells: dict[str, list[int]] = {}
+    for cell, label in enumerate(subject.labels):
+        cells.setdefault(label, []).append(cell)
+    controls = subject.controls.labels if subject.controls else []
+    reader = _Reader(subject.source.runs, runs, courses, counts_draws=not has_bands)
+    of_controls = dict(reader.points({label: {} for label in controls}, keeps=True))
+    estimate = subject.estimate
+    for label, of_courses in of_controls.items():
+        for course, point in zip(courses, of_courses, strict=True):
+            course.of_controls[label] = point.estimated(estimate)["value"]
+    has_pairs = bool(controls) and not estimate.needs_runs
+    partners = {
+        label: {controls[cell]: of_controls[controls[cell]] for cell in point_cells if has_pairs}
+        for label, point_cells in cells.items()
+    }
+    for label, of_courses in reader.points(partners, keeps=has_bands or estimate.needs_runs):
+        for place, (course, point) in enumerate(zip(courses, of_courses, strict=True)):
+            curve = point.curve
+            course.sizes.update(np.unique(curve.n).tolist())
+            course.are_events &= curve.are_events
+            course.is_never_negative &= curve.is_never_negative
+            of_point = {"value": curve.mean, "sd": curve.sd}
+            if has_bands:
+                of_point = dict(zip(BANDS, point.percentiles(), strict=True))
+            elif estimate.needs_runs:
+                of_point = point.estimated(estimate)
+            for cell in cells[label]:
+                numbers = of_point
+                if has_pairs:
+                    control = of_controls[controls[cell]][place]
+                    numbers = _ratios(course, point, control, controls[cell], label)
+                elif controls:
+                    divisors = course.of_controls[controls[cell]]
+                    numbers = relative(of_point, divisors, estimate)
+                    course.notes |= dict.fromkeys([ZERO_CONTROL] if (divisors == 0).any() else [])
+                columns = {name: values[np.newaxis] for name, values in numbers.items()}
+                course.sums.add(np.array([cell]), columns | {"runs": curve.n[np.newaxis]})
+
+
+def _ratios(
+    course: Course, point: _PointRuns, control: _PointRuns, control_label: str, label: str
+) -> dict[str, Values]:
+    samples, control_samples = (
+        Samples(curve.n, curve.mean, curve.sd) for curve in (point.curve, control.curve)
+    )
+    ratios = ratios_of(samples, control_samples, point.pairs(control_label))
+    if (control_samples.mean == 0).any():
+        course.notes[ZERO_CONTROL] = None
+    if label == control_label:
+        nothing = np.full(len(course.grid), np.nan)
+        return {"value": ratios.value, "low": nothing, "high": nothing}
+    if (ratios.is_unbounded & (control_samples.mean != 0)).any():
+        course.notes[UNBOUNDED] = None
+    return {"value": ratios.value, "low": ratios.low, "high": ratios.high}
+
+
+def formula_values(
+    course: Course, batch: Batch, grid: Values, series: Mapping[str, Values], clock: str | None
+) -> Values:
+    """Return the values of an entry as `[n_runs, len(grid)]`.
+
+    Args:
+        course: The course that holds the entry's formula.
+        batch: The runs, which provide the settings.
+        grid: The steps or times.
+        series: The runs' series on `grid`, by name.
+        clock: The series that holds the time, or None for steps.
+    """
+    operands = {}
+    for name in course.formula.operands:
+        if name in course.series:
+            operands[name] = series[name]
+        elif name == (clock or STEP):
+            operands[name] = grid
+        else:
+            settings = (setting_of(run, name) for run in batch.records)
+            numbers = [value if isinstance(value, int | float) else np.nan for value in settings]
+            operands[name] = np.array(numbers, dtype=float)[:, np.newaxis]
+    return evaluated(course.formula, operands, (len(batch.records), len(grid)))
+
+
+class _Reader:
+    """Reads the runs of points, and computes the formulas of some entries for them."""
+
+    def __init__(
+        self,
+        records: Sequence[RunRecord],
+        runs: AlignedRuns,
+        courses: Sequence[Course],
+        *,
+        counts_draws: bool,
+    ) -> None:
+        """With `counts_draws`, the seeds of one draw count as one run, as in `results/per_draw.py`."""
+        self._runs = runs
+        self._courses = courses
+        is_by_draw = counts_draws and has_several_seeds(records)
+        self._seeds_per_draw = Counter((run.label, run.draw) for run in records if is_by_draw)
+
+    def points(
+        self, controls: Mapping[str, Mapping[str, Sequence[_PointRuns]]], *, keeps: bool
+    ) -> Iterator[tuple[str, list[_PointRuns]]]:
+        """Yield each point's label and its runs for each entry.
+
+        `controls` maps the label of each point to read to that point's controls.
+        """
+        if not controls:
+            return
+
+        def empty(label: str) -> list[_PointRuns]:
+            return [
+                _PointRuns(
+                    len(course.grid),
+                    {
+                        control: control_runs[index]
+                        for control, control_runs in controls[label].items()
+                    },
+                    keeps=keeps,
+                )
+                for index, course in enumerate(self._courses)
+            ]
+
+        unread = dict.fromkeys(controls)
+        n_places = max(len(course.grid) for course in self._courses)
+        for label, batches in groupby(
+            self._runs.batches(controls, n_places), lambda batch: batch.label
+        ):
+            del unread[label]
+            point_runs = empty(label)
+            waiting: list[dict[Seed, list[Values]]] = [{} for _ in point_runs]
+            for batch in batches:
+                for course, point, pending in zip(self._courses, point_runs, waiting, strict=True):
+                    values = self._values(course, batch)
+                    if self._seeds_per_draw:
+                        self._add_draws(point, batch, values, pending)
+                    else:
+                        point.add([run.pairing for run in batch.records], values)
+            yield label, point_runs
+        yield from ((label, empty(label)) for label in unread)
+
+    def _values(self, course: Course, batch: Batch) -> Values:
+        runs = self._runs
+        if runs.clock is None:
+            series = {name: runs.values(batch, name, course.grid) for name in course.series}
+            return formula_values(course, batch, course.grid, series, None)
+        own_rows = []
+        for row in range(len(batch.records)):
+            run = batch.rows(slice(row, row + 1))
+            times, series = runs.alone(run, course.series)
+            own_rows.append((times, formula_values(course, run, times, series, runs.clock)[0]))
+        return runs.held(batch.label, own_rows, course.grid)
+
+    def _add_draws(
+        self, point: _PointRuns, batch: Batch, values: Values, waiting: dict[Seed, list[Values]]
+    ) -> None:
+        """Add the mean of each draw whose runs have all been read."""
+        for run, row in zip(batch.records, values, strict=True):
+            draw = run.seed, run.draw or 0
+            waiting.setdefault(draw, []).append(row)
+            if len(waiting[draw]) == self._seeds_per_draw[run.label, run.draw]:
+                rows = np.array(waiting.pop(draw))
+                n_values = (~np.isnan(rows)).sum(axis=0)
+                with np.errstate(over="ignore", invalid="ignore"):
+                    means = divided(np.nansum(rows, axis=0), n_values)
+                point.add([draw], means[np.newaxis])

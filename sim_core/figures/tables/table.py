@@ -1,0 +1,222 @@
+"""The table behind a figure: a row for each mark, and the words and scales that go with the rows."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, replace
+from itertools import pairwise
+from typing import Any, Literal, NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.figures.tables.arrangement import Arrangement
+from quorumlab.sim_core.figures.tables.axes import Axis
+from quorumlab.sim_core.inference.sweeps.lines import Codes
+from quorumlab.sim_core.results.events import Values
+
+Kind = Literal[
+    "curves", "map", "scatter", "columns", "bars", "phases", "boxes", "ecdf", "pairs", "courses", "areas"
+]  # fmt: skip
+"""The type of the marks. `curves`, `map`, `scatter` and `columns` have estimates over a factor, and
+`bars` stacked shares. `phases` has the most frequent value of a category, `boxes` and `ecdf` the
+distribution of runs, and `pairs` two estimates of each point. `courses` and `areas` are over time.
+"""
+NUMBERS = ("value", "low", "high", "runs")
+INTERNAL = ("cell", "entry", "is_neutral", "is_pooled", "place", "missing")
+FEWEST_STEPS = 20
+
+
+class Entry(NamedTuple):
+    """One value of `y`."""
+
+    name: str
+    """A metric, a series or a formula."""
+    words: str
+    """Its name in the column `outcome`."""
+    is_theory: bool = False
+    """Whether it is a formula of the settings alone, which has no interval."""
+    is_rest: bool = False
+    """Whether it is the share of the runs that have none of a category's values."""
+    title: str | None = None
+
+    @property
+    def label(self) -> str:
+        """Its words in the legend."""
+        return self.words if self.title is None else self.title
+
+
+@dataclass(frozen=True)
+class FigureTable:
+    """The complete contents of a picture. `to_frame` returns the rows in the form for users."""
+
+    kind: Kind
+    rows: pd.DataFrame
+    """A row for each mark, or for each of its steps. The columns are:
+
+    - `cell`: a cell of the mark, which gives the values of its factors, and `entry`: the entry's index,
+    - `is_pooled`: whether the mark has several points,
+    - `is_neutral`: whether it is a theory that holds for all colours,
+    - over time, `step`, and `place` for its position on the axis,
+    - `value`, `low`, `high` and `runs`. Undefined numbers are NaN, and infinite ones are kept,
+    - the columns of the kind, such as `q1` and `q3` of a box.
+    """
+    arrangement: Arrangement
+    entries: tuple[Entry, ...]
+    y_axis: Axis
+    title: str
+    notes: tuple[str, ...]
+    """Lines that describe the marks, and report averages and omissions."""
+    x_axis: Axis | None = None
+    """None if the horizontal axis has names."""
+    shows_intervals: bool = True
+    """False if the intervals would hide the curves. They stay in the rows."""
+    on_intervals: str = ""
+    """Why the intervals are not shown, if they would hide the curves."""
+    on_runs: str = ""
+    """The note on the numbers of runs, for a heading above several tables."""
+    shows_groups: bool = False
+    """Whether the runs form two groups, so that the single runs say more than their mean."""
+    clock: str | None = None
+    """The series on the horizontal axis, if it is a model's own clock."""
+    has_stairs: bool = False
+    """Whether the clock has the times of events, so that each value lasts until the next."""
+    run_rows: pd.DataFrame | None = None
+    """With `kind: runs`, rows like `rows` for the single runs, with their `replicate`."""
+    quantities: str = ""
+    """A description of the entries for the caption, if the axis does not name them."""
+    threshold: float | None = None
+    """In a heat map, the value at which a line divides the cells, such as 0 between growth and decline."""
+    title_of_entries: str = ""
+    """The title of the legend of the entries."""
+    named_steps: tuple[tuple[float, str], ...] = ()
+    """In a time course, the place and the title of each step that has one."""
+
+    @property
+    def factors(self) -> list[int]:
+        """The factors that tell the rows apart."""
+        shown = self.arrangement.shown
+        if self.kind not in ("scatter", "pairs") and self.run_rows is None:
+            return shown
+        return [
+            *shown,
+            *(axis for axis in range(len(self.arrangement.layout.factors)) if axis not in shown),
+        ]
+
+    def to_frame(self) -> pd.DataFrame:
+        """Return the rows, with the factors by their plain names.
+
+        A factor with the name of another column is called `parameters.NAME`.
+        """
+        rows = self.rows
+        if self.run_rows is not None:
+            parts = [frame for frame in (rows, self.run_rows) if len(frame)] or [self.run_rows]
+            order = dict.fromkeys(
+                name for name in (*rows, "replicate") if any(name in part for part in parts)
+            )
+            rows = pd.concat(parts, ignore_index=True)[list(order)].astype({"replicate": "Int64"})
+        columns: dict[str, Any] = {}
+        if "step" in rows and self.clock is None:
+            columns["step"] = rows["step"]
+        columns["outcome"] = np.array([entry.words for entry in self.entries], object)[
+            rows["entry"]
+        ]
+        if self.kind == "phases":
+            columns["outcome"][rows["value"].isna()] = None
+        columns |= {name: rows[name] for name in rows.columns if name not in (*INTERNAL, "step")}
+        if "step" in columns and not np.array_equal(rows["step"], rows["place"]):
+            columns["time"] = rows["place"]
+        leading_columns: dict[str, Any] = {}
+        for axis in self.factors:
+            factor = self.arrangement.layout.factors[axis]
+            values = np.array(factor.values, dtype=object)[rows["cell"]]
+            if axis in self.arrangement.colors:
+                values[rows["is_neutral"]] = None
+            if axis not in self.arrangement.shown:
+                values[rows["is_pooled"] | rows["is_neutral"]] = None
+            is_taken = factor.name in (*columns, self.clock)
+            leading_columns[f"parameters.{factor.name}" if is_taken else factor.name] = values
+        if self.clock is not None:
+            leading_columns[self.clock] = rows["place"]
+        return pd.DataFrame(leading_columns | columns, index=rows.index).reset_index(drop=True)
+
+    def thinned(self, most_steps: int, most_rows: int) -> FigureTable:
+        """Return time courses with fewer steps, for a picture that cannot show all. See `extreme_steps`."""
+        keys = ["cell"] if self.kind == "areas" else ["cell", "entry"]
+        n_stacked = len(self.entries) if self.kind == "areas" else 1
+        is_log = self.x_axis is not None and self.x_axis.scale != "linear"
+        rows = _thinned(self.rows, keys, n_stacked, most_steps, most_rows, is_log=is_log)
+        runs = self.run_rows
+        if runs is not None:
+            runs = _thinned(runs, [*keys, "replicate"], 1, most_steps, most_rows, is_log=is_log)
+        if rows is self.rows and runs is self.run_rows:
+            return self
+        notes = self.notes if THINNED in self.notes else (*self.notes, THINNED)
+        return replace(self, rows=rows, run_rows=runs, notes=notes)
+
+
+def _thinned(
+    rows: pd.DataFrame,
+    keys: list[str],
+    n_stacked: int,
+    most_steps: int,
+    most_rows: int,
+    *,
+    is_log: bool,
+) -> pd.DataFrame:
+    groups = rows.groupby(keys, sort=False).indices
+    max_steps = steps_per_curve(len(groups) * n_stacked, most_steps, most_rows)
+    values = rows["value"].to_numpy()
+    kept = []
+    for row_indices in groups.values():
+        stacked = np.reshape(row_indices, (n_stacked, -1))
+        kept.append(stacked[:, extreme_steps(values[stacked], max_steps, is_log=is_log)].ravel())
+    if sum(map(len, kept)) == len(rows):
+        return rows
+    return rows.iloc[np.sort(np.concatenate(kept))]
+
+
+THINNED = "long curves have only the lowest and the highest value of each short span"
+
+
+def steps_per_curve(n_curves: int, most_steps: int, most_rows: int) -> int:
+    """Return how many steps each curve may keep."""
+    return max(FEWEST_STEPS, min(most_steps, most_rows // max(1, n_curves)))
+
+
+def extreme_steps(curves: Values, most: int, *, is_log: bool = False) -> Codes:
+    """Return about `most` places of some curves `[n_curves, n_steps]`: the extremes of equal spans.
+
+    A mean over each span would flatten a narrow peak, and every Nth step would miss it, or turn a fast
+    cycle into a slow one. The lowest and the highest value of each span look like the whole curve, and
+    each is the true value of a step. The ends of the curves and one place of each gap are kept too.
+    A logarithmic axis stretches the first steps, so with `is_log` each power of ten gets the same
+    number of places.
+
+    >>> extreme_steps(np.array([[1, 1, 9, 1, 0, 1, 1, 1, 1, 2, 1, 1.0]]), most=4).tolist()
+    [0, 2, 4, 6, 9, 11]
+    """
+    n_curves, n_steps = curves.shape
+    if n_steps <= most:
+        return np.arange(n_steps)
+    if is_log:
+        ends = [0, *(10**power for power in range(1, math.ceil(math.log10(n_steps)))), n_steps]
+        steps_per_decade = most // (len(ends) - 1)
+        return np.concatenate(
+            [
+                start + extreme_steps(curves[:, start:stop], steps_per_decade)
+                for start, stop in pairwise(ends)
+            ]
+        )
+    width = math.ceil(n_steps / max(1, most // (2 * n_curves)))
+    padded = np.pad(curves, ((0, 0), (0, -n_steps % width)), mode="edge")
+    spans = padded.reshape(n_curves, -1, width)
+    is_gap = np.isnan(spans)
+    starts = np.arange(0, n_steps, width)
+    places = [
+        (np.where(is_gap, np.inf, spans).argmin(axis=2) + starts).ravel(),
+        (np.where(is_gap, -np.inf, spans).argmax(axis=2) + starts).ravel(),
+        (is_gap.argmax(axis=2) + starts)[is_gap.any(axis=2)],
+        np.array([0, n_steps - 1]),
+    ]
+    return np.unique(np.concatenate(places))

@@ -1,0 +1,337 @@
+"""Choose which results of a `Report` get a sentence, and put the most important first.
+
+A report can hold thousands of comparisons, and a reader takes in a few sentences. `answer_of` makes
+that choice once. Every output shows its `Answer`, so no two outputs can disagree. There are three
+kinds of answer:
+
+- A single point gets the mean of each outcome.
+- A sweep gets a sentence on how each outcome depends on the factors (`sweep_answer.py`).
+- Otherwise the rankings come first, and then the clearest differences from the baseline. Only a
+  trade-off with prices, which the user has asked for, goes before the rankings.
+
+Results without a sentence are counted, so that an omission is never mistaken for "no difference".
+For example, with eleven findings and a limit of eight, the eight with the smallest p-values get a
+sentence, and "and 3 more differences" follows. A last line counts the other comparisons by their
+verdicts.
+
+Each result provides its own wording (`Comparison.wording`, `Ranking.wording`), and `statements.py`
+joins the wording with the result's cautions.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+
+from quorumlab.sim_core.inference.cautions import MEASURED_ONCE, on_few_replicates
+from quorumlab.sim_core.inference.claims import (
+    ONLY_IF_EXACT,
+    Claim,
+)
+from quorumlab.sim_core.inference.comparison import Comparison, most_significant
+from quorumlab.sim_core.inference.differences import SignificanceTest
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.formatting import percent, some
+from quorumlab.sim_core.inference.further import on_curves, on_inputs, on_ranges
+from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking
+from quorumlab.sim_core.inference.statements import (
+    Answer,
+    Statement,
+    of_ranking,
+    of_tornados,
+    of_tradeoff,
+    on_last_values,
+    said_once,
+    stated,
+)
+from quorumlab.sim_core.inference.sweep_answer import answer_of_sweep, of_response
+from quorumlab.sim_core.inference.sweeps import sentences
+from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict
+from quorumlab.sim_core.results.intervals import Interval, in_words, mean_and_range
+from quorumlab.sim_core.settings.metrics.meanings import Direction
+from quorumlab.sim_core.settings.metrics.outcomes import as_subject
+
+MAX_FINDINGS = 8
+MAX_OTHERS = 3
+MAX_RANKINGS = 3
+COUNTED = {
+    Verdict.NO_DIFFERENCE: "with no relevant difference",
+    Verdict.TOO_FEW: "inconclusive (too few replicates)",
+    Verdict.INCOMPLETE: "inconclusive (too many missing runs)",
+    Verdict.EQUAL: "equal in every replicate",
+    Verdict.UNTESTED: "not tested (identical replicates)",
+    Verdict.UNDEFINED: "undefined",
+}
+
+
+def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
+    """Return the answer, with at most `limit` differences from the baseline."""
+    step = " at the last step" if report.is_at_last_step else ""
+    further = list(map(stated, [*on_curves(report), *on_inputs(report)]))
+    if report.means:
+        means = said_once(_of_one_point(report))
+        legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
+        if report.is_exact:
+            legend = "There is only one point, and the model uses no random numbers."
+        notes = *(tuple(on_ranges(report)) or (legend,)), *on_last_values(report)
+        return Answer(f"{report.baseline}{step}", (*means, *further), notes)
+    if report.is_sweep and report.sweep is not None:
+        # The effects of a factor do not show how it changes the difference between two scenarios.
+        of_scenarios = [tornado for tornado in report.tornados if tornado.subject != tornado.metric]
+        return answer_of_sweep(report, report.sweep, [*of_tornados(of_scenarios[:limit]), *further])
+    comparisons = report.beside_rankings.comparisons
+    reported = [comparison for comparison in comparisons if _is_told(comparison)]
+    findings = most_significant(reported, limit)
+    # An uncertain comparison may get a sentence with its chances, but it has found no difference.
+    differences = [comparison for comparison in reported if comparison.verdict != Verdict.UNCERTAIN]
+    leading, ranking_notes = _leading_rankings(report)
+    tradeoff = of_tradeoff(report.tradeoff) if report.tradeoff else []
+    is_priced = report.tradeoff is not None and report.tradeoff.is_priced
+    statements = of_tornados(report.tornados[:limit])
+    statements += tradeoff if is_priced else []
+    statements += [*map(of_ranking, leading), *ranking_notes, *([] if is_priced else tradeoff)]
+    statements += _other_metrics(report, differences)
+    sweep = report.sweep
+    if sweep is not None and len(sweep.layout.factors) > 1:
+        ranked = [
+            response
+            for response in sweep.responses
+            if response.metric in [*report.best][:1] and response.shown
+        ]
+        statements += [
+            of_response(sweep, response, sentences.on_response(sweep, response))
+            for response in ranked
+        ]
+    statements += map(_of_comparison, _by_metric(findings, report))
+    is_part = len(comparisons) < len(report.comparisons)
+    omitted = [comparison for comparison in reported if comparison not in findings]
+    if omitted:
+        statements.append(Statement(f"and {_counted(omitted)}{_scope(omitted, is_part=is_part)}"))
+    statements += _without_finding(comparisons, has_rankings=bool(leading), is_part=is_part)
+    statements += further
+    heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
+    return Answer(
+        heading,
+        tuple(said_once(statements)),
+        tuple(_notes(report, comparisons)),
+        _legend(report, comparisons),
+    )
+
+
+def _is_told(comparison: Comparison) -> bool:
+    is_open = comparison.verdict == Verdict.UNCERTAIN or ONLY_IF_EXACT in comparison.cautions
+    return comparison.is_finding or is_open
+
+
+def _counted(untold: Sequence[Comparison]) -> str:
+    """Count the omitted results, as in "4 more differences and 8 more uncertain comparisons"."""
+    n_uncertain = sum(comparison.verdict == Verdict.UNCERTAIN for comparison in untold)
+    counts = {"difference": len(untold) - n_uncertain, "uncertain comparison": n_uncertain}
+    return " and ".join(
+        f"{count:,} more {noun}{'s' if count > 1 else ''}"
+        for noun, count in counts.items()
+        if count
+    )
+
+
+def _mean(metric: str, interval: Interval, unit: str) -> Claim:
+    if interval.mean is None:
+        lack = "no mean, because some runs have no finite result" if interval.n else "no value"
+        return Claim(f"{metric} has {lack}")
+    if math.isinf(interval.mean):
+        return Claim(f"{metric} is infinite on average, because some runs are")
+    if interval.n == 1:
+        return Claim(
+            f"{metric} is {in_words(interval)} in its only {unit}, which gives no interval"
+        )
+    low = interval.range_low
+    high = interval.range_high
+    if low is not None and high is not None and low != high:
+        mean, ends = mean_and_range(interval.mean, low, high, interval.half_width)
+        return Claim(f"{metric} is {mean} on average", aside=f"95 % range {ends or mean}")
+    if interval.ci_low == interval.ci_high:
+        return Claim(f"{metric} is {interval.mean:,.6g} in all {interval.n:,} {unit}s")
+    return Claim(f"{metric} is {in_words(interval)} on average, in {interval.n:,} {unit}s")
+
+
+def _of_one_point(report: Report) -> Iterator[Statement]:
+    for metric, interval in report.means.items():
+        column = report.outcomes[metric]
+        unit = "measurement" if metric in report.batched else "run"
+        when = "" if report.is_at_last_step else column.when
+        subject = as_subject(column.words) + when
+        claim = _mean(subject, interval, unit)
+        if column.is_exact and interval.n == 1 and interval.mean is not None:
+            claim = Claim(f"{subject} is {interval.mean:,.6g}")
+        yield stated(claim, column.reading_cautions(report.baseline))
+
+
+def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
+    """Return the few rankings that get a sentence, and lines that name the other metrics."""
+    if report.uncertainty is not None and report.n_points < MIN_POINTS:
+        return [], []  # the comparison of the two points already says this
+    if len(report.rankings) <= MAX_RANKINGS:
+        return list(report.rankings), []
+    first, *rest = report.rankings
+    informative = [
+        first,
+        *(ranking for ranking in rest if len(ranking.best) < len(ranking.standings)),
+    ]
+    groups = {
+        "some points are also ruled out by": informative[MAX_RANKINGS:],
+        "no point is ruled out by": [
+            ranking for ranking in rest if len(ranking.best) == len(ranking.standings)
+        ],
+    }
+    lines = [
+        f"{text} {some([ranking.metric for ranking in rankings])}"
+        for text, rankings in groups.items()
+        if rankings
+    ]
+    return informative[:MAX_RANKINGS], list(map(Statement, lines))
+
+
+def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[Statement]:
+    """Name the other metrics in which the points differ, so that readers look beyond the first."""
+    if _leading_rankings(report)[0]:
+        ranked = report.best
+        names = [
+            comparison.metric
+            for comparison in report.comparisons
+            if comparison.is_finding and comparison.metric not in ranked
+        ]
+        text = "the points also differ in {}, so another may suit you better"
+    else:
+        names = [comparison.metric for comparison in _by_metric(findings, report)]
+        names = names if set(names[:2]) != set(names) and report.n_points > 2 else []
+        text = "the points differ in {}"
+    return [Statement(text.format(some(list(dict.fromkeys(names)))))] if names else []
+
+
+def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Comparison]:
+    """Return comparisons in the order of their metrics, those with a direction first."""
+    metrics = list(dict.fromkeys(comparison.metric for comparison in report.comparisons))
+    return sorted(
+        comparisons,
+        key=lambda comparison: (
+            comparison.meaning.better == Direction.NEITHER,
+            metrics.index(comparison.metric),
+        ),
+    )
+
+
+def _of_comparison(comparison: Comparison) -> Statement:
+    cautions = () if comparison.verdict in EXPLAINED else comparison.cautions
+    lead = comparison.lead if _is_told(comparison) and comparison.verdict not in EXPLAINED else ""
+    return stated(
+        comparison.wording, cautions, lead, comparison.verdict if comparison.is_finding else None
+    )
+
+
+def _without_finding(
+    comparisons: Sequence[Comparison], *, has_rankings: bool, is_part: bool
+) -> list[Statement]:
+    """Describe the comparisons that found no difference, or count them if there are many."""
+    rest = [comparison for comparison in comparisons if not _is_told(comparison)]
+    is_all = bool(rest) and len(rest) == len(comparisons)
+    lines = _nothing_found(rest) if is_all and not has_rankings else []
+    named = [comparison for comparison in rest if comparison.verdict != Verdict.UNTESTED]
+    if len(rest) > MAX_OTHERS:
+        named = [comparison for comparison in named if comparison.verdict == Verdict.INCOMPLETE][
+            :MAX_OTHERS
+        ]
+    named += [comparison for comparison in rest if comparison.verdict == Verdict.UNTESTED][:1]
+    lines += map(_of_comparison, named)
+    rest = [comparison for comparison in rest if all(comparison is not other for other in named)]
+    if not rest:
+        return lines
+    counts = Counter(comparison.verdict for comparison in rest)
+    counted = ", ".join(
+        f"{counts[verdict]} {text}" for verdict, text in COUNTED.items() if counts[verdict]
+    )
+    n_with_caution = sum(
+        comparison.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(comparison.caution)
+        for comparison in rest
+    )
+    if n_with_caution:
+        counted += f"; {n_with_caution} with a caution, which the report gives"
+    baseline = rest[0].baseline
+    scope = _scope(rest, is_part=is_part)
+    which = "other" if len(rest) < len(comparisons) else "all"
+    return [
+        *lines,
+        Statement(f"{which} comparisons with {baseline}{scope}: {counted}", points=(baseline,)),
+    ]
+
+
+def _scope(counted: Sequence[Comparison], *, is_part: bool) -> str:
+    """Name the metrics of counted comparisons, if the count omits the ranked metrics."""
+    return (
+        f" in {some(list(dict.fromkeys(comparison.metric for comparison in counted)))}"
+        if is_part
+        else ""
+    )
+
+
+def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:
+    """Say that no test found a difference, or why there was no test."""
+    if any(comparison.spread for comparison in comparisons):
+        return []
+    if any(comparison.found.p is not None for comparison in comparisons):
+        metrics = some(list(dict.fromkeys(comparison.metric for comparison in comparisons)))
+        is_open = any(
+            comparison.verdict in (Verdict.INCOMPLETE, Verdict.UNTESTED)
+            for comparison in comparisons
+        )
+        return [] if is_open else [Statement(f"no significant difference in {metrics}")]
+    if all(comparison.verdict == Verdict.EQUAL for comparison in comparisons):
+        return []
+    reasons = dict.fromkeys(map(_why_untested, comparisons))
+    return [Statement(f"nothing could be tested: {'; '.join(reasons)}")]
+
+
+def _why_untested(comparison: Comparison) -> str:
+    if comparison.verdict == Verdict.UNDEFINED:
+        return "values are missing"
+    if MEASURED_ONCE in comparison.cautions:
+        return MEASURED_ONCE.gist
+    if comparison.found.test == SignificanceTest.NONE:
+        return (
+            "each point needs at least two replicates with a value, unless you pass --deterministic"
+        )
+    return "all replicates of each point are identical"
+
+
+def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
+    yield from on_last_values(report)
+    yield from on_ranges(report)
+    yield from filter(None, [_legend(report, shown)])
+    yield from on_few_replicates(_sizes_of_tested_findings(report))
+    if not report.rankings and not report.tornados and report.n_points >= MIN_POINTS:
+        yield "To find the best point, run compare with --metric NAME:higher or :lower."
+    if report.hint and shown:
+        yield report.hint
+
+
+def _legend(report: Report, shown: Sequence[Comparison]) -> str:
+    if not any(
+        comparison.found.ci_low is not None and comparison.spread is None for comparison in shown
+    ):
+        return ""
+    pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
+    has_brackets = any("[" in comparison.amount for comparison in shown)
+    brackets = ", and [ ] an interval with unequal sides" if has_brackets else ""
+    return (
+        f"± is the {percent(1 - report.alpha)} margin of error{brackets}{pairs}. "
+        "The smaller p, the less chance explains a difference."
+    )
+
+
+def _sizes_of_tested_findings(report: Report) -> Iterator[int]:
+    """Yield the number of runs behind each finding that rests on a t test."""
+    for comparison in report.comparisons:
+        estimate = comparison.found
+        is_t_test = estimate.test in (SignificanceTest.PAIRED_T, SignificanceTest.WELCH)
+        if comparison.is_finding and is_t_test and comparison.metric not in report.batched:
+            yield min(estimate.n, estimate.n_baseline)

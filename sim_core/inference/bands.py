@@ -1,0 +1,117 @@
+"""The spread of the runs' curves, and the steps at which two points differ."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import groupby
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.inference.estimates import percentiles_of
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.spans import Spans
+from quorumlab.sim_core.settings.experiment import TimeConfig
+
+LEVELS = (2.5, 25, 50, 75, 97.5)
+FEWEST_PAIRS = 3
+MAX_SIZE = 1e150
+"""The square of a larger difference could overflow."""
+Curves = Mapping[tuple[int, int], Values]
+"""The series of a point's runs, by seed and replicate."""
+
+
+class DifferenceBand(NamedTuple):
+    """The mean difference of two points at each step, with a simultaneous confidence band."""
+
+    n: int
+    mean: Values
+    low: Values
+    high: Values
+
+
+@dataclass(frozen=True)
+class Bands:
+    """The percentiles and differences of one series at several points."""
+
+    metric: str
+    grid: Spans
+    """The spans over which each run is averaged first: single steps, unless the series is long."""
+    percentiles: dict[str, Values]
+    """For each point, the percentiles `LEVELS` of its runs, as `[5, steps]`."""
+    baseline: str
+    differences: dict[str, DifferenceBand]
+    """The difference from the baseline, for each point that shares its seeds with the baseline."""
+    time: TimeConfig
+
+    @property
+    def steps(self) -> Values:
+        """The step at which each value is plotted."""
+        return self.grid.middles.astype(np.float64)
+
+    @property
+    def unit(self) -> str:
+        """The period that each value covers: the unit of time, or `span`."""
+        return self.time.unit if self.grid.width == 1 else "span"
+
+    def spans(self, label: str) -> Iterator[tuple[str, int, int]]:
+        """Yield `lower` or `higher`, and the first and last step, wherever a band excludes 0."""
+        band = self.differences[label]
+        sides = np.where(band.low > 0, "higher", np.where(band.high < 0, "lower", ""))
+        firsts = self.grid.firsts.tolist()
+        lasts = self.grid.lasts.tolist()
+        for side, side_places in groupby(range(len(sides)), sides.item):
+            places = list(side_places)
+            if side:
+                yield side, firsts[places[0]], lasts[places[-1]]
+
+
+def bands_of(
+    metric: str,
+    grid: Spans,
+    points: Mapping[str, Curves],
+    independent: Mapping[str, Curves],
+    baseline: str,
+    alpha: float,
+    time: TimeConfig,
+) -> Bands:
+    """Return the bands of a series.
+
+    Percentiles ignore missing values, and count infinite ones. A difference is NaN at steps where
+    any pair lacks a finite value.
+
+    Args:
+        metric: The name of the series.
+        grid: The spans over which the curves have been averaged.
+        points: The curves of all runs, by point.
+        independent: One curve for each seed or draw, by point.
+        baseline: The label of the point that the other points are compared with.
+        alpha: The significance level of the difference bands.
+        time: The experiment's time settings.
+    """
+    percentiles = {}
+    differences = {}
+    baseline_curves = independent.get(baseline, {})
+    for label, runs in points.items():
+        percentiles[label] = percentiles_of(np.array(list(runs.values())), LEVELS)
+        curves = independent[label] if label != baseline else {}
+        with np.errstate(over="ignore", invalid="ignore"):
+            pairs = [curves[key] - baseline_curves[key] for key in curves if key in baseline_curves]
+        if len(pairs) >= FEWEST_PAIRS and (band := _difference(pairs, alpha)):
+            differences[label] = band
+    return Bands(metric, grid, percentiles, baseline, differences, time)
+
+
+def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:
+    differences = np.array(pairs)
+    is_complete = (np.abs(differences) < MAX_SIZE).all(axis=0)
+    if not is_complete.any():
+        return None
+    mean, half_width = np.full((2, differences.shape[1]), np.nan)
+    from quorumlab.sim_core.results.uncertainty.simultaneous import simultaneous_band
+
+    mean[is_complete], half_width[is_complete] = simultaneous_band(
+        differences[:, is_complete], alpha
+    )
+    return DifferenceBand(len(differences), mean, mean - half_width, mean + half_width)

@@ -1,0 +1,243 @@
+"""Reasons to doubt a verdict that its p-value does not show: missing runs and shared work.
+
+Every verdict could be wrong, and a caution on every verdict would soon be ignored. A claim
+therefore gets a `Caution` only if the runs show something that could overturn it.
+
+A check gets the claim as `Evidence`. Without a `margin`, the claim is that the difference is not 0.
+With a `margin`, the claim is that the difference is smaller than the margin.
+
+    what was seen                               checked by
+    runs without a finite value                 `missing_runs`, `could_be_turned`
+    unpaired runs that reverse the order        `against_pairs`
+    times that are not those of one run         `resource_cautions`, `are_timed_apart`
+    runs that end before the others             `early_ends.py`
+    a value that the model may have reset       `Column.reading_cautions`
+
+`Column` runs most of these checks, and `judging.py` acts on them. `could_be_turned` and `early_ends`
+withdraw a verdict. The other checks only add a caution to it.
+
+For example, a point gives about 12 and its baseline about 10, but one of its ten runs has failed.
+`could_be_turned` gives that run the lowest and then the highest value seen, say 9 and 13. The point
+is higher both times, so the verdict stands, with the caution that 1 of 10 runs has no value.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from quorumlab.sim_core.inference.claims import Caution
+from quorumlab.sim_core.inference.differences import (
+    Difference,
+    difference_of,
+)
+from quorumlab.sim_core.inference.formatting import apart
+from quorumlab.sim_core.inference.pairing import Key, Observations, RunValues, sample
+from quorumlab.sim_core.model_interface.registry import point_names
+from quorumlab.sim_core.results.events import (
+    RARE,
+    Values,
+)
+from quorumlab.sim_core.results.measurements import (
+    PEAK,
+    resources_behind,
+)
+from quorumlab.sim_core.results.records import RunRecord
+
+MANY_MISSING = 0.2
+"""If this share of runs is missing, every finding is withdrawn, regardless of the other runs."""
+FEW_TIMED_APART = 0.1
+"""Up to this share of runs may come from other commands without a caution, as after a retry."""
+TIMED_APART = Caution(
+    "the points were timed by different commands",
+    ", and the machine's load may have changed in between. Measure them together in a new workspace",
+)
+MEASURED_ONCE = Caution(
+    "all runs of a point share one measurement",
+    ", because they ran in one batch or process",
+)
+SEED_WITHOUT_EFFECT = Caution(
+    "all replicates of each point are identical",
+    ". If the model has no randomness, set comparison.deterministic=true",
+)
+FEW_REPLICATES = 10
+"""With fewer replicates, skewness cannot be estimated, so its correction does not help."""
+
+
+@dataclass(frozen=True)
+class Evidence:
+    """The values of two points, and their estimated difference."""
+
+    labels: tuple[str, str]
+    """The labels of the point and of the baseline."""
+    sample: Observations
+    found: Difference
+    alpha: float
+    margin: float | None = None
+    """If set, the claim is that the difference is smaller than this margin.
+
+    Otherwise, the claim is that the difference is not 0.
+    """
+
+    @classmethod
+    def of(
+        cls,
+        points: Mapping[str, RunValues],
+        labels: tuple[str, str],
+        alpha: float,
+        *,
+        is_binary: bool,
+        n_folds: int | None = None,
+    ) -> Evidence:
+        """Return the difference between two of the points.
+
+        Args:
+            points: The values of each point's runs, by label.
+            labels: The labels of the point and of the baseline.
+            alpha: The error rate of the confidence interval.
+            is_binary: Whether the metric is 0 or 1, and so gets an exact test.
+            n_folds: The number of folds, if the runs are those of a cross-validation.
+        """
+        observations = sample(points[labels[0]], points[labels[1]])
+        difference = difference_of(
+            observations.values,
+            observations.baseline,
+            is_paired=observations.is_paired,
+            alpha=alpha,
+            is_binary=is_binary,
+            n_folds=n_folds,
+        )
+        return cls(labels, observations, difference, alpha)
+
+    @property
+    def n(self) -> int:
+        """Size of the smaller sample."""
+        return min(self.found.n, self.found.n_baseline)
+
+
+def missing_runs(evidence: Evidence) -> Caution | None:
+    """Name the runs without a finite value, if there are any."""
+    sides = (evidence.sample.all_values, evidence.sample.all_baseline)
+    if all(np.isfinite(side).all() for side in sides):
+        return None
+    most_missing_first = sorted(
+        zip(evidence.labels, sides, strict=True),
+        key=lambda labelled: np.isfinite(labelled[1]).mean(),
+    )
+    (label, side), (other, others) = most_missing_first
+    n_others = int((~np.isfinite(others)).sum())
+    noun = "finite value" if np.isinf(np.concatenate(sides)).any() else "value"
+    return lacking(label, side, noun)._replace(rest=f", and {n_others} of {len(others)} of {other}")
+
+
+def lacking(label: str, values: Values, what: str) -> Caution:
+    """Say how many runs of a point have no finite value."""
+    n_missing = int((~np.isfinite(values)).sum())
+    verb = "has" if n_missing == 1 else "have"
+    return Caution(
+        f"{n_missing} of {len(values)} runs of {label} {verb} no {what}", points=(label,)
+    )
+
+
+def could_be_turned(evidence: Evidence) -> bool:
+    """Return whether the missing runs could overturn the claim.
+
+    They could if they are many, or if the claim fails when they get the most extreme values seen.
+    Pairs in which neither run has a value favour neither point.
+    """
+    observations = evidence.sample
+    margin = evidence.margin
+    values = observations.all_values
+    baseline = observations.all_baseline
+    if observations.is_paired:
+        is_alike = (np.isnan(values) & np.isnan(baseline)) | (
+            np.isinf(values) & (values == baseline)
+        )
+        values = values[~is_alike]
+        baseline = baseline[~is_alike]
+    both = np.concatenate([values, baseline])
+    if np.isfinite(both).all():
+        return False
+    missing_share = max(np.isnan(values).mean(), np.isnan(baseline).mean())
+    if missing_share >= (MANY_MISSING if margin is None else RARE):
+        return True
+    seen = both[np.isfinite(both)]
+    with np.errstate(invalid="ignore", over="ignore"):  # infinity on both sides decides nothing
+        low, high = (
+            np.where(np.isnan(values), fill, values).mean()
+            - np.where(np.isnan(baseline), baseline_fill, baseline).mean()
+            for fill, baseline_fill in ((seen.min(), seen.max()), (seen.max(), seen.min()))
+        )
+    if margin is not None:
+        return not -margin <= low <= high <= margin
+    return not (low > 0 if (evidence.found.difference or 0) > 0 else high < 0)
+
+
+def on_few_replicates(sizes: Iterable[int]) -> Iterator[str]:
+    """Yield what findings assume if the user has chosen very few replicates.
+
+    >>> list(on_few_replicates([5, 30])), list(on_few_replicates([30]))
+    (['With 5 replicates, the tests assume normal results. Skewed ones need 30.'], [])
+    """
+    n = min(sizes, default=FEW_REPLICATES)
+    if n < FEW_REPLICATES:
+        yield f"With {n} replicates, the tests assume normal results. Skewed ones need 30."
+
+
+def against_pairs(evidence: Evidence) -> Caution | None:
+    """Return a caution if the means of all runs are in the opposite order to those of the pairs."""
+    means = evidence.sample.stored_means
+    difference = evidence.found.difference
+    if means is None or not difference or (means[0] - means[1]) * difference >= 0:
+        return None
+    mean, baseline_mean = apart(means)
+    return Caution(
+        "with the runs that have no partner", f", the order is reversed ({mean} vs {baseline_mean})"
+    )
+
+
+def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:
+    """Explain why a time or memory measure, or a cost based on one, includes more than the run."""
+    parts = resources_behind(records, metric)
+    if PEAK in parts and any(record.ledger_head for record in records):
+        yield Caution(
+            "the peak of a worker includes its earlier runs", ", also those of other points"
+        )
+    if parts - {PEAK}:
+        n_shared = sum(record.further_steps > 0 for record in records)
+        if n_shared and parts & {"cpu_seconds", "wall_seconds"}:
+            yield Caution(
+                f"{n_shared} of {len(records)} runs are shared with a longer experiment",
+                ", and their time includes its steps. Measure in a new workspace",
+            )
+        if _change_in_mid_run(records):
+            yield Caution(
+                "points may share the steps before an intervention", ", and only one is timed"
+            )
+
+
+def are_timed_apart(
+    own: Mapping[Key, Hashable], other: Mapping[Key, Hashable], *, is_paired: bool
+) -> bool:
+    """Return whether the runs of two points were timed by different commands.
+
+    The shares of the commands are compared. So if a second command has added replicates to both
+    points, they still count as timed together.
+    """
+    common = own.keys() & other.keys() if is_paired else None
+    first, second = (Counter(side[key] for key in common or side) for side in (own, other))
+    n_first = first.total()
+    n_second = second.total()
+    unmatched = sum(
+        max(0, first[command] * n_second - second[command] * n_first) for command in first
+    )
+    return unmatched > FEW_TIMED_APART * n_first * n_second
+
+
+def _change_in_mid_run(records: Sequence[RunRecord]) -> bool:
+    key = point_names(record.config for record in records).change_section
+    sections = (record.config.get(key) for record in records) if key else ()
+    return any(isinstance(section, Mapping) and section.get("step") for section in sections)

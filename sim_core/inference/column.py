@@ -1,0 +1,263 @@
+"""One metric at all points, with everything that limits the claims about it.
+
+Verdicts, rankings and the effects of factors all ask the same `Column` whether a difference is a
+fact and which cautions apply, so they always agree. `question_columns.py` makes the columns.
+
+The hardest case is a metric without any variance. Suppose that all five runs of one point give 3,
+and all five of another give 4. A t test is undefined, and the meaning depends on the cause:
+
+    the model is declared to use no randomness      `is_exact`      a fact
+    the replicates differ in another metric         `has_chance`    a fact
+    the replicates are identical in every metric    `are_copies`    not tested
+
+In the last case, the model may have ignored its seed. The five runs are then one random run, and
+the difference may be pure chance. Two kinds of metric are never facts: measured times or memory,
+and the events (0 or 1) of a random model, which easily agree in all runs.
+
+A column has two kinds of cautions. `cautions_for` returns cautions about how the values were
+obtained, which apply to any result. `doubts` returns cautions that could overturn one particular
+claim.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+import numpy as np
+
+from quorumlab.sim_core.inference.cautions import (
+    MANY_MISSING,
+    SEED_WITHOUT_EFFECT,
+    TIMED_APART,
+    Evidence,
+    against_pairs,
+    are_timed_apart,
+)
+from quorumlab.sim_core.inference.claims import Caution, Cautions
+from quorumlab.sim_core.inference.differences import EXACT
+from quorumlab.sim_core.inference.early_ends import Courses, early_ends
+from quorumlab.sim_core.inference.pairing import Key, Observations, RunValues, sample
+from quorumlab.sim_core.results.events import ROUNDING, Values, is_constant, scale_of
+from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
+from quorumlab.sim_core.settings.metrics.outcomes import Outcome
+
+READINGS_APART = 0.1
+"""Share by which the value at the end may differ from the last collected one without a caution."""
+RUNS_FOR_A_FACT = 3
+"""Two runs of a random model agree by chance too often."""
+
+
+@dataclass(frozen=True)
+class Column:
+    """The values of a metric, and everything that limits the claims about them."""
+
+    metric: str
+    meaning: Metric
+    points: Mapping[str, RunValues]
+    alpha: float
+    outcome: Outcome
+    is_binary: bool = False
+    has_chance: bool = False
+    """Whether the replicates differ in anything, which shows that the seed has an effect."""
+    is_exact: bool = False
+    """Whether the model uses no randomness."""
+    are_copies: bool = False
+    """Whether all replicates are identical, and the model is not declared to be exact."""
+    cautions: Cautions = ()
+    """The cautions that apply to every verdict on this metric."""
+    courses: Courses = field(default_factory=dict)
+    place: int | None = 0
+    """The index among the main outcomes, or None for a minor one. See `holm_with_priority`."""
+    n_folds: int | None = None
+    expects_all_seeds: bool = False
+    is_measured: bool = False
+    """Whether the values come from a clock or from memory use. Such values are never facts."""
+    batch_sizes: Mapping[str, float] = field(default_factory=dict)
+    """Runs per value, for the points whose runs share measurements."""
+    timed_by: Mapping[str, Mapping[Key, Hashable]] = field(default_factory=dict)
+    """For a time metric: the commands that timed each run, by point."""
+    last_collected: Mapping[str, RunValues] = field(default_factory=dict)
+    """The values that the model itself last collected, if `points` were read some steps later."""
+
+    @property
+    def sign(self) -> int:
+        """1 if higher is better, and -1 otherwise."""
+        return 1 if self.meaning.better == Direction.HIGHER else -1
+
+    @cached_property
+    def values(self) -> dict[str, Values]:
+        """The values of each point, with NaN for a run without a value."""
+        return {label: runs.array for label, runs in self.points.items()}
+
+    @cached_property
+    def finite(self) -> dict[str, Values]:
+        """The finite values of the points that have any."""
+        finite = {label: values[np.isfinite(values)] for label, values in self.values.items()}
+        return {label: values for label, values in finite.items() if len(values)}
+
+    @cached_property
+    def without_unknown_means(self) -> Column:
+        """The column without the values of points that have an infinite run, or many lost ones."""
+        unknown = {
+            label: RunValues(runs.places, np.full(len(runs), np.nan), runs.is_lost)
+            for label, runs in self.points.items()
+            if label in self.finite
+            if np.isinf(runs.array).any() or runs.n_lost >= MANY_MISSING * len(runs)
+        }
+        return replace(self, points={**self.points, **unknown}) if unknown else self
+
+    @cached_property
+    def is_last_step(self) -> bool:
+        """Whether the metric is the last value of a series."""
+        return any(self.courses.values())
+
+    @cached_property
+    def when(self) -> str:
+        """The words that name the step of the values. Empty for a running total over all steps."""
+        is_total = all(
+            course.is_total
+            for point_courses in self.courses.values()
+            for course in point_courses.values()
+        )
+        return "" if is_total else " at the last step"
+
+    @property
+    def words(self) -> str:
+        """The name of the metric in a sentence."""
+        return self.outcome.words or self.metric
+
+    @property
+    def is_derived(self) -> bool:
+        """Whether the column is an expression chosen as an outcome, and not a plain metric."""
+        return self.outcome.name != self.outcome.metric
+
+    @property
+    def is_main(self) -> bool:
+        """Whether the metric belongs to the family of tests that no other metric may weaken."""
+        return self.place is not None
+
+    @cached_property
+    def has_unequal_ends(self) -> bool:
+        """Whether runs end at different steps, and it is unknown whether all are complete."""
+        return (
+            len(
+                {
+                    course.end
+                    for point_courses in self.courses.values()
+                    for course in point_courses.values()
+                }
+            )
+            > 1
+        )
+
+    def evidence(self, label: str, other: str) -> Evidence:
+        """Return the difference between two points."""
+        return Evidence.of(
+            self.points, (label, other), self.alpha, is_binary=self.is_binary, n_folds=self.n_folds
+        )
+
+    def are_facts(self, *labels: str) -> bool:
+        """Return whether each given point is constant, and an ignored seed cannot be the cause."""
+        if self.is_binary or self.is_measured or not (self.is_exact or self.has_chance):
+            return False
+        min_runs = 1 if self.is_exact else RUNS_FOR_A_FACT
+        samples = (self.finite.get(label, np.empty(0)) for label in labels)
+        return all(len(values) >= min_runs and is_constant(values) for values in samples)
+
+    def is_shifted(self, pairs: Observations) -> bool:
+        """Return whether the runs of two points vary, but always differ by the same amount.
+
+        Small counts can do so by chance. The difference must therefore far exceed the spread of the
+        runs, or hold for several different values.
+        """
+        values = pairs.values
+        baseline = pairs.baseline
+        if (
+            self.is_binary
+            or self.is_measured
+            or not pairs.is_paired
+            or len(values) < RUNS_FOR_A_FACT
+        ):
+            return False
+        scale = scale_of(values, baseline)
+        differences = values / scale - baseline / scale
+        spread = np.ptp(baseline / scale)
+        if np.ptp(differences) > ROUNDING or min(abs(differences[0]), spread) <= ROUNDING:
+            return False
+        return bool(abs(differences[0]) > 2 * spread) or len(np.unique(baseline)) >= RUNS_FOR_A_FACT
+
+    def is_measured_once(self, label: str) -> bool:
+        """Return whether the runs of a point share a single measurement."""
+        return label in self.batch_sizes and len(self.finite[label]) == 1
+
+    def timing_cautions(self, label: str, *others: str) -> Cautions:
+        """Return a caution if a point was timed by other commands than one of the other points."""
+        for other in others if label in self.timed_by else ():
+            is_paired = sample(self.points[label], self.points[other]).is_paired
+            if are_timed_apart(
+                self.timed_by[label], self.timed_by.get(other, {}), is_paired=is_paired
+            ):
+                return (TIMED_APART,)
+        return ()
+
+    def cautions_for(self, *labels: str) -> Cautions:
+        """Return the cautions on any comparison of the first given point with the others."""
+        return self.cautions + self.timing_cautions(*labels) + self.reading_cautions(*labels[:2])
+
+    def reading_cautions(self, *labels: str) -> Cautions:
+        """Return a caution if the model last collected different values at one or two points.
+
+        The reading at the end is right for a stock, but wrong for a per-period counter.
+        """
+        if not self.last_collected or not all(label in self.finite for label in labels):
+            return ()
+        end_means = np.array([self.finite[label].mean() for label in labels])
+        collected_means = np.array(
+            [np.nanmean(self.last_collected[label].array) for label in labels]
+        )
+        matters = (
+            abs(end_means - collected_means)
+            > READINGS_APART * np.maximum(abs(end_means), abs(collected_means))
+        ).any()
+        # Even a small gap matters if the earlier reading clearly reverses the order of the points.
+        if (
+            not matters
+            and (end_means[0] - end_means[-1]) * (collected_means[0] - collected_means[-1]) < 0
+        ):
+            pair = labels[0], labels[-1]
+            p = Evidence.of(self.last_collected, pair, self.alpha, is_binary=False).found.p
+            matters = p is None or p < self.alpha
+        if not matters:
+            return ()
+        means = " vs ".join(f"{mean:,.4g}" for mean in collected_means)
+        return (
+            Caution(
+                f"the model last collected {means}",
+                ", some steps before this reading at the end. If it resets this value when it "
+                "collects, set collect.again=false",
+            ),
+        )
+
+    def why_withheld(self, evidence: Evidence) -> Caution | None:
+        """Return the reason to withhold a significant difference, if there is one."""
+        return early_ends(self.metric, self.courses, evidence) if self.has_unequal_ends else None
+
+    def doubts(self, claim: Evidence) -> Iterator[Caution | None]:
+        """Yield the cautions that could overturn a claim. A check that passes yields None."""
+        if self.expects_all_seeds and claim.sample.is_paired:
+            for label, other in (claim.labels, claim.labels[::-1]):
+                seeds = self.points[other].keys()
+                n_missing = len(seeds - self.points[label].keys())
+                if n_missing:
+                    yield Caution(
+                        f"{label} has no run for {n_missing} of the {len(seeds)} seeds of {other}",
+                        points=(label, other),
+                    )
+        if claim.margin is None:
+            yield against_pairs(claim)
+        if claim.found.test in EXACT:
+            sides = (claim.sample.values, claim.sample.baseline)
+            if not self.has_chance and all(map(is_constant, sides)):
+                yield SEED_WITHOUT_EFFECT

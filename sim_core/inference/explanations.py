@@ -1,0 +1,206 @@
+"""Table cells and legends of a comparison, shared by the terminal and the HTML report."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from statistics import median
+
+from quorumlab.sim_core.inference.comparison import Comparison
+from quorumlab.sim_core.inference.differences import EXACT
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.formatting import (
+    percent,
+    plain,
+    rounded_p,
+    with_interval,
+)
+from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
+from quorumlab.sim_core.results.intervals import with_range
+from quorumlab.sim_core.results.uncertainty.ranges import runs_for_percentile
+from quorumlab.sim_core.system.machine import shell
+
+MAX_NEEDED = 10_000
+"""Larger replicate estimates are shown as `>10k`."""
+POINTS_BY_POINT = 4
+"""Up to this many points get a table each. With more points, each metric gets a table."""
+
+
+@dataclass(frozen=True)
+class ComparisonTable:
+    """The comparisons in one table."""
+
+    subject: str
+    """The point or metric that all rows share."""
+    first: str
+    """Heading of the first column: `metric` or `point`."""
+    rows: tuple[Comparison, ...]
+
+
+def comparison_tables(report: Report) -> list[ComparisonTable]:
+    """Split a report into one table per point, or per metric if there are many points."""
+    n_points = len({comparison.point for comparison in report.comparisons})
+    n_metrics = len({comparison.metric for comparison in report.comparisons})
+    is_by_point = n_points <= max(POINTS_BY_POINT, n_metrics // 2)
+    subject, first = ("point", "metric") if is_by_point else ("metric", "point")
+    parts: dict[str, list[Comparison]] = {}
+    for comparison in report.comparisons:
+        parts.setdefault(getattr(comparison, subject), []).append(comparison)
+    return [ComparisonTable(name, first, tuple(rows)) for name, rows in parts.items()]
+
+
+def size_of(comparison: Comparison) -> str:
+    """Return the sample size of a comparison as text."""
+    estimate = comparison.found
+    if not estimate.is_paired:
+        return f"{estimate.n} and {estimate.n_baseline}"
+    if comparison.spread is not None:
+        return f"{estimate.n:,} draws"
+    return "1 pair" if estimate.n == 1 else f"{estimate.n} pairs"
+
+
+def _probability(p: float | None) -> str:
+    """Format a p-value without the `p =` prefix."""
+    if p is None:
+        return "-"
+    relation, digits = rounded_p(p)
+    return digits if relation == "=" else relation + digits
+
+
+FIGURES: dict[str, Callable[[Comparison], str]] = {
+    "baseline": lambda comparison: plain(comparison.found.baseline_mean),
+    "mean": lambda comparison: plain(comparison.found.mean),
+    "difference": lambda comparison: comparison.amount,
+    "d": lambda comparison: (
+        "-" if comparison.found.effect_size is None else f"{comparison.found.effect_size:+.2f}"
+    ),
+    "p": lambda comparison: _probability(None if comparison.is_fact else comparison.p_adjusted),
+    "saved": lambda comparison: comparison.saved,
+}
+"""Cell formatters by column heading, from left to right."""
+
+
+OVER_DRAWS: dict[str, Callable[[Comparison], str]] = {
+    **{name: FIGURES[name] for name in ("baseline", "mean", "difference")},
+    "lower in": lambda comparison: (
+        percent(comparison.spread.chance_lower) if comparison.spread else "-"
+    ),
+    "higher in": lambda comparison: (
+        percent(comparison.spread.chance_higher) if comparison.spread else "-"
+    ),
+}
+PERCENTILE_HEADS = ("metric", "point", "percentile", "value", "95 % interval")
+
+
+def figures_of(report: Report) -> dict[str, Callable[[Comparison], str]]:
+    """Return the cell formatters of a report's tables."""
+    return OVER_DRAWS if any(comparison.spread for comparison in report.comparisons) else FIGURES
+
+
+def percentile_rows(report: Report) -> list[tuple[str, ...]]:
+    """Return the cells of the table of percentiles."""
+    return [
+        (
+            estimate.metric,
+            estimate.point,
+            "median" if estimate.percentile == 50 else f"{estimate.percentile:g}",
+            plain(estimate.value),
+            f"needs {runs_for_percentile(estimate.percentile, report.alpha):,} runs"
+            if estimate.ci_low is None or estimate.ci_high is None
+            else f"{plain(estimate.ci_low)} to {plain(estimate.ci_high)}",
+        )
+        for estimate in report.percentiles
+    ]
+
+
+def short_verdict(comparison: Comparison) -> str:
+    """Return a verdict that is short enough for a table cell."""
+    verdict = comparison.verdict
+    if verdict == Verdict.TOO_FEW and comparison.replicates_needed is not None:
+        return inconclusive(comparison.replicates_needed)
+    if verdict == Verdict.TOO_FEW:
+        return "inconclusive"
+    if verdict in (*EXPLAINED, Verdict.UNCERTAIN):
+        return str(verdict)
+    text = f"{verdict}, small" if comparison.is_finding and comparison.is_small else str(verdict)
+    if comparison.is_fact:
+        text = f"{verdict} in every run"
+    if verdict == Verdict.NO_DIFFERENCE:
+        text = f"within ±{plain(comparison.smallest_effect)}"
+    return f"{text} (caution)" if comparison.caution else text
+
+
+def inconclusive(n: int) -> str:
+    """Return an inconclusive verdict with the number of replicates needed.
+
+    >>> inconclusive(24), inconclusive(3_651), inconclusive(641_000)
+    ('inconclusive (n≈24)', 'inconclusive (n≈3.7k)', 'inconclusive (n>10k)')
+    """
+    if n > MAX_NEEDED:
+        return f"inconclusive (n>{MAX_NEEDED // 1_000}k)"
+    n = round_up(n)
+    return f"inconclusive (n≈{n})" if n < 1_000 else f"inconclusive (n≈{n / 1_000:g}k)"
+
+
+def explanations(report: Report) -> list[str]:
+    """Return the legend of the tables."""
+    if report.uncertainty is not None and report.comparisons:
+        return [
+            f"( ): the central {percent(1 - report.alpha)} of the draws.",
+            f"lower in, higher in: share of the draws. A verdict needs the same direction in {percent(1 - report.alpha)} of the draws that are not ties.",
+        ]
+    if not report.n_tests:
+        return []
+    min_difference = plain(report.smallest.relative * MIN_MEAN)
+    lines = [
+        f"± or [ ]: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
+        f"p: Holm-adjusted for {report.family}; significant below {report.alpha:g}.",
+        "d: effect size. saved: share of the variance that pairing removed.",
+    ]
+    is_open = any(comparison.replicates_needed for comparison in report.comparisons)
+    is_small = any(
+        comparison.is_small and comparison.verdict != Verdict.EQUAL
+        for comparison in report.comparisons
+    )
+    if is_open:
+        lines.append("n≈: replicates needed to detect the smallest relevant difference.")
+    if is_small:
+        lines.append("small, within: any difference is below the smallest relevant one.")
+    if is_open or is_small:
+        lines.append(
+            f"Smallest relevant difference: {percent(report.smallest.relative)} of the baseline's "
+            f"mean (for shares: of its distance from 0 or 1, at least {min_difference}), unless set with --smallest-effect."
+        )
+    undirected = [
+        comparison
+        for comparison in report.findings
+        if comparison.verdict in (Verdict.HIGHER, Verdict.LOWER)
+    ]
+    if undirected and (report.n_points == 2 or report.rankings):
+        name = shell.quote(undirected[0].metric)
+        lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
+    if any(comparison.found.test in EXACT for comparison in report.comparisons):
+        lines.append("Metrics that are 0 or 1 get exact tests.")
+    if report.saved and report.is_reproducible:
+        saved = median(report.saved)
+        verb = "reduced" if saved >= 0 else "increased"
+        lines.append(f"Pairing {verb} the variance by {100 * abs(saved):.0f} % (median).")
+    return lines
+
+
+RANKING_HEADS = ("point", "n", "mean", "difference", "verdict")
+
+
+def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
+    """Return the cells of a ranking. Differences are from its first point."""
+    rows: list[tuple[str, ...]] = []
+    for standing, mean, status in zip(
+        ranking.standings, ranking.means, ranking.statuses, strict=True
+    ):
+        behind = with_interval(standing.behind, standing.low, standing.high) if rows else ""
+        if rows and standing.chance_best is not None:
+            ends = standing.low or 0.0, standing.high or 0.0
+            behind = with_range(standing.behind or 0.0, *ends, standing.margin_behind)
+        rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
+    return rows

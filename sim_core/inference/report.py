@@ -1,0 +1,319 @@
+"""Compare all points with a baseline: the one place where a `Report` is made.
+
+`compare` first computes the evidence for every point and metric, then adjusts all p-values, and
+only then judges each difference. It cannot judge earlier, because each adjusted p-value depends on
+all the others.
+
+The families of tests are formed here:
+
+- The comparisons with the baseline are adjusted together, over all points and metrics. The main
+  outcomes are adjusted only among themselves, so that a model's by-products cannot weaken them (see
+  `holm_with_priority`). Comparisons over the draws of uncertain inputs have no p-value, and stay out.
+- The effects of factors are a family of their own (`sweeps/analysis.py`).
+- `compare_pairs` makes one family of comparisons that each have their own baseline, as when each
+  point is compared with itself before an edit.
+
+For example, two points besides the baseline and three main outcomes give six tests. The smallest
+p-value must then be below 0.05 / 6. Twenty further metrics that are minor do not change that.
+
+A report can hold both verdicts and effects of factors. `_is_sweep` decides which of them are the
+answer. `rate=1,2,3` and `plan=a,b,c` ask how the results depend on that factor. A study's named
+points, or a baseline that the user has chosen, ask how the points compare.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from quorumlab.sim_core.inference.column import Column
+from quorumlab.sim_core.inference.comparison import Comparison
+from quorumlab.sim_core.inference.differences import Family, holm_with_priority
+from quorumlab.sim_core.inference.factors import (
+    PointResult,
+    baseline_hint,
+    factors_of,
+    points_of,
+)
+from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.judging import judged, smallest_effect_of
+from quorumlab.sim_core.inference.pairing import (
+    left_out,
+    values_by_point,
+)
+from quorumlab.sim_core.inference.question_columns import columns_of, metrics_of
+from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking, rank_points
+from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
+from quorumlab.sim_core.inference.sweeps.effect import Sweep
+from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.inference.verdicts import (
+    EXPLAINED,
+    Verdict,
+)
+from quorumlab.sim_core.results.intervals import (
+    point_intervals,
+)
+from quorumlab.sim_core.results.measurements import (
+    per_measurement,
+)
+from quorumlab.sim_core.results.outcomes import suggestions
+from quorumlab.sim_core.results.per_draw import per_draw
+from quorumlab.sim_core.results.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.run_warnings import run_warnings
+from quorumlab.sim_core.results.uncertainty.ranges import Percentile, percentile_of
+from quorumlab.sim_core.results.unreached import with_unreached_as_infinite
+from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
+from quorumlab.sim_core.text.messages import expect_known
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.inference.over_draws import Uncertainty
+    from quorumlab.sim_core.inference.tradeoffs import TradeOff
+
+
+def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
+    """Return the comparisons of all points, given by their labels, with the baseline.
+
+    Raises:
+        UserError: a point or a metric is unknown.
+    """
+    baseline = question.baseline or labels[0]
+    expect_known("point", [baseline], labels)
+    runs = records
+    records = per_draw(records)
+    draws = None
+    if question.over_draws and all(run.drawn for run in runs):
+        from quorumlab.sim_core.inference.over_draws import Draws
+
+        draws = Draws(runs)
+    columns = list(columns_of(records, labels, question, metrics_of(records, question)))
+    others = [label for label in labels if label != baseline and question.with_verdicts]
+    tests = [(label, column) for label in others for column in columns]
+    all_evidence = [column.evidence(label, baseline) for label, column in tests]
+    are_drawn = [
+        draws is not None and evidence.found.is_paired and evidence.found.n > 1
+        for evidence in all_evidence
+    ]
+    ranks = [column.place for _, column in tests]
+    adjusted = holm_with_priority(
+        [
+            None if drawn else evidence.found.p
+            for evidence, drawn in zip(all_evidence, are_drawn, strict=True)
+        ],
+        ranks,
+    )
+    family = Family.of(adjusted, ranks)
+    points = points_of(labels, records)
+    factors = factors_of(points)
+    sweep = None if draws else _sweep(points, records, columns, question)
+    comparisons = tuple(
+        draws.comparison(column, evidence, smallest_effect_of(column, evidence, question))
+        if draws and is_drawn
+        else judged(column, evidence, p, family, question)
+        for (_, column), evidence, p, is_drawn in zip(
+            tests, all_evidence, adjusted, are_drawn, strict=True
+        )
+    )
+    # A selection gives points unequal numbers of runs on purpose, so none is reported as unpaired.
+    paired = {
+        comparison.point
+        for comparison in comparisons
+        if comparison.found.is_paired and question.race is None
+    }
+    directions = [column for column in columns if column.meaning.better != Direction.NEITHER]
+    directions = directions if question.with_verdicts else directions[:1]
+    rankings = (
+        _ranking_over_draws(column) if draws else _ranking(column, comparisons, question)
+        for column in ([] if question.one_at_a_time else directions)
+    )
+    single_point_means = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
+    names = points[0].names
+    swings = []
+    if keys := question.one_at_a_time:
+        settings = {record.label: record.point for record in records}
+        from quorumlab.sim_core.inference.tornado import tornados
+
+        swings = [
+            tornado._replace(names=names)
+            for column in columns
+            for tornado in tornados(column, settings, keys)
+        ]
+    return Report(
+        baseline=baseline,
+        alpha=question.alpha,
+        smallest=question.smallest,
+        comparisons=comparisons,
+        left_out=tuple(left_out(records, baseline, paired)),
+        hint=baseline_hint(labels, factors, baseline),
+        rankings=tuple(filter(None, rankings)),
+        warnings=tuple(run_warnings(records, is_exact=question.is_deterministic)),
+        is_baseline_chosen=question.baseline is not None,
+        is_reproducible=all(record.details.get("reproducible") is not False for record in records),
+        is_exact=any(column.is_exact for column in columns),
+        is_last_step=any(column.is_last_step for column in columns),
+        outcomes={column.metric: column for column in columns},
+        suggestions=tuple(suggestions(records, [column.metric for column in columns])),
+        means={
+            column.metric: single_point_means[column.metric]
+            for column in columns
+            if column.metric in single_point_means
+        },
+        batched=tuple(column.metric for column in columns if column.batch_sizes),
+        uncertainty=_with_own_chance(draws.summary(columns, baseline), question) if draws else None,
+        tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
+        percentiles=tuple(_percentiles(runs, columns, question)),
+        tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
+        sweep=sweep,
+        is_sweep=sweep is not None and _is_sweep(sweep.layout, question),
+        names=names,
+    )
+
+
+def compare_pairs(
+    runs: Sequence[RunRecord], places: Sequence[tuple[str, str, str]], question: Question
+) -> tuple[Comparison, ...]:
+    """Return one family of comparisons, each given by its point, its baseline and its metric.
+
+    A comparison whose pairs are all equal could never be significant. It stays out of the family,
+    so that it weakens no other test (Tarone 1990).
+    """
+    records = per_draw(runs)
+    needed_metrics = {metric for *_, metric in places}
+    metrics = [name for name in directed(question.metrics) if name in needed_metrics]
+    labels = list(dict.fromkeys(record.label for record in records))
+    columns = {column.metric: column for column in columns_of(records, labels, question, metrics)}
+    columns_and_evidence = [
+        (columns[metric], columns[metric].evidence(label, baseline))
+        for label, baseline, metric in places
+    ]
+    tests = [evidence.found for _, evidence in columns_and_evidence]
+    ranks = [column.place for column, _ in columns_and_evidence]
+    p_values = [test.p if test.sd or test.difference else None for test in tests]
+    adjusted = holm_with_priority(p_values, ranks)
+    family = Family.of(adjusted, ranks)
+    adjusted = [test.p if p is None else p for test, p in zip(tests, adjusted, strict=True)]
+    return tuple(
+        judged(*compared, p, family, question)
+        for compared, p in zip(columns_and_evidence, adjusted, strict=True)
+    )
+
+
+def effects_alone(
+    points: Sequence[PointResult], runs: Sequence[RunRecord], question: Question
+) -> Sweep | None:
+    """Return the `sweep` of a report, without the cost of its other parts."""
+    return _sweep(points, per_draw(runs), [], question)
+
+
+def _sweep(
+    points: Sequence[PointResult],
+    records: Sequence[RunRecord],
+    columns: Sequence[Column],
+    question: Question,
+) -> Sweep | None:
+    """Analyse the effects on the compared metrics, and on those beyond the limit of tables."""
+    if not question.with_effects or question.n_folds:
+        return None
+    layout = layout_of(points, is_sampled=question.is_sampled)
+    if layout is None:
+        return None
+    meanings = meanings_of(records)
+    metrics = metrics_of(records, question)
+    if meanings.outcomes:
+        metrics = [*(outcome.name for outcome in meanings.outcomes), *metrics]
+    elif question.leaves_outcomes_open:
+        metrics += meanings.beyond_limit(metric_names(records))
+    metrics = list(dict.fromkeys(metrics))
+    known = {column.metric: column for column in columns}
+    more = [metric for metric in metrics if metric not in known]
+    labels = [point.label for point in points]
+    known |= {column.metric: column for column in columns_of(records, labels, question, more)}
+    ordered = [known[metric] for metric in metrics]
+    return sweep_of(layout, ordered, question.smallest, max(record.horizon for record in records))
+
+
+def _is_sweep(layout: Layout, question: Question) -> bool:
+    """Return whether the user asks how results depend on values, not how named points compare."""
+    if question.baseline or question.race or question.tradeoff or len(layout.labels) < MIN_POINTS:
+        return False
+    is_swept = question.is_table or bool(question.one_at_a_time)
+    return is_swept or not (layout.has_own_names and question.with_verdicts)
+
+
+def _ranking_over_draws(column: Column) -> Ranking | None:
+    from quorumlab.sim_core.inference.over_draws import ranking_over_draws
+
+    return ranking_over_draws(column)
+
+
+def _with_own_chance(summary: Uncertainty, question: Question) -> Uncertainty:
+    return replace(summary, has_own_chance=False) if question.is_deterministic else summary
+
+
+def _tradeoff(
+    columns: Sequence[Column], directions: Sequence[Column], question: Question, *, has_draws: bool
+) -> TradeOff | None:
+    if question.tradeoff is not None:
+        by_name = {column.metric: column for column in columns}
+        names = directed([question.tradeoff.cost, question.tradeoff.effect])
+        cost, effect = (by_name[name] for name in names)
+        from quorumlab.sim_core.inference.tradeoffs import tradeoff_of
+
+        return tradeoff_of(cost, effect, has_draws=has_draws, prices=question.tradeoff.prices)
+    # The peak and the last value of one metric are not two separate goals.
+    goals: dict[str, Column] = {}
+    for column in directions:
+        goals.setdefault(column.outcome.metric, column)
+    if len(goals) != 2 or question.one_at_a_time:
+        return None
+    from quorumlab.sim_core.inference.tradeoffs import tradeoff_of
+
+    return tradeoff_of(*goals.values(), has_draws=has_draws, prices=None)
+
+
+def _percentiles(
+    runs: Sequence[RunRecord], columns: Sequence[Column], question: Question
+) -> Iterator[Percentile]:
+    """Yield the percentiles of single runs. One run per draw is used, so they are independent."""
+    if not question.percentiles:
+        return
+    first_runs = {
+        (run.label, run.replicate if run.draw is None else run.draw, run.seed): run
+        for run in reversed(runs)
+    }
+    for column in (column for column in columns if not column.is_binary):
+        ranked = with_unreached_as_infinite(list(first_runs.values()), [column.metric])
+        units = per_measurement(ranked, column.metric)
+        for label, point_runs in values_by_point(units, list(column.points), column.metric).items():
+            values = point_runs.array[~np.isnan(point_runs.array)]  # an infinite value has a rank
+            for level in question.percentiles if len(values) and not point_runs.n_lost else ():
+                estimate = percentile_of(values, level, question.alpha)
+                yield Percentile(label, column.metric, level, len(values), *estimate)
+
+
+def _ranking(
+    column: Column, comparisons: Sequence[Comparison], question: Question
+) -> Ranking | None:
+    """Return the ranking in one metric. It reuses the verdicts, so that the two agree."""
+    better = column.meaning.better
+    race = question.race
+    if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
+        race = None
+    if column.batch_sizes:  # a selection treats each replicate as a measurement
+        race = None
+    if len(column.points) < MIN_POINTS and race is None:
+        return None
+
+    def has_infinity(c: Comparison) -> bool:  # a point that is infinitely bad needs no test
+        return any(np.isinf(column.values[label]).any() for label in (c.point, c.baseline))
+
+    decided = {}
+    for comparison in comparisons:
+        if comparison.metric == column.metric and not (
+            comparison.verdict in EXPLAINED and has_infinity(comparison)
+        ):
+            decided[comparison.point, comparison.baseline] = comparison.verdict == Verdict.BETTER
+            decided[comparison.baseline, comparison.point] = comparison.verdict == Verdict.WORSE
+    return rank_points(column, None if column.are_copies else race, decided)

@@ -1,0 +1,102 @@
+"""The t test together with Hall's correction for skewness. A difference has to pass both.
+
+If a loss occurs in one run of ten, a sample with few losses has both a low mean and a small spread.
+The t test then finds a difference far too often, and always on the side away from the tail. Hall
+(1992) removes that bias with a monotone cubic of the t statistic:
+
+    g(t) = t + a t² / 3 + a² t³ / 27 + a / 6
+
+Here, `a` is the skewness of the *estimate*: for a mean, that of the values over the root of their
+number. On the tail's own side, the correction would make the test more lenient, although a skewness
+from a few runs is mostly noise. So the smaller of the two statistics counts, and an interval covers
+the intervals of both tests. It excludes 0 exactly if the p-value is below its error rate.
+
+For example, an estimate lies three standard errors below 0. That counts in full if its tail points
+down too, but not if more runs from the tail would lift it:
+
+>>> cautious_t(np.array([-3.0, -3.0]), np.array([-0.4, 0.4])).round(2).tolist()
+[3.0, 1.89]
+
+Hall, P. (1992). On the removal of skewness by transformation. JRSS B 54, 221-228.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.results.events import Values
+
+
+def cautious_t(t: float | Values, skewness: float | Values) -> Values:
+    """Return the size of a t statistic that both tests support, or 0 if their signs differ."""
+    slope = skewness * t / 3
+    corrected = t * (1 + slope + slope**2 / 3) + skewness / 6
+    return np.asarray(np.clip(np.sign(t) * corrected, 0, np.abs(t)))
+
+
+def cautious_reach(quantile: float | Values, skewness: float | Values) -> Values:
+    """Return how many standard errors the interval reaches above its estimate.
+
+    For the reach below the estimate, negate the skewness.
+
+    Args:
+        quantile: The reach of the t interval.
+        skewness: The skewness of the estimate.
+
+    >>> cautious_reach(2.0, np.array([0.0, 0.2, -0.2])).round(2).tolist()
+    [2.0, 2.4, 2.0]
+    """
+    shifted = quantile + skewness / 6
+    root = np.cbrt(1 - skewness * shifted)
+    # The inverse of the cubic, in a form that does not divide by the skewness.
+    return np.asarray(np.maximum(quantile, 3 * shifted / (root**2 + root + 1)))
+
+
+class SumOfMeans(NamedTuple):
+    """The sum of the means of independent samples. To subtract a mean, negate its sample."""
+
+    value: float
+    error: float
+    """The standard error."""
+    freedom: float
+    """The degrees of freedom of Welch and Satterthwaite."""
+    skewness: float
+
+    @classmethod
+    def of(cls, samples: Sequence[Values]) -> SumOfMeans:
+        """Return the sum for samples that have at least two values each."""
+        means = [float(sample.mean()) for sample in samples]
+        variance = 0.0
+        third_moment = 0.0
+        uncertainty = 0.0
+        for sample, mean in zip(samples, means, strict=True):
+            n = len(sample)
+            deviations = sample - mean
+            squares = deviations**2
+            own_variance = float(squares.sum()) / (n - 1) / n
+            variance += own_variance
+            third_moment += float(squares @ deviations) / n**3
+            uncertainty += own_variance**2 / (n - 1)
+        if not uncertainty:
+            return cls(sum(means), 0.0, 1.0, 0.0)
+        error = math.sqrt(variance)
+        return cls(sum(means), error, variance**2 / uncertainty, third_moment / error**3)
+
+    @property
+    def p(self) -> float:
+        """The two-sided p-value for a true sum of 0: the larger one of the two tests."""
+        from scipy.special import stdtr  # SciPy's t tests take twenty times as long
+
+        return 2 * float(stdtr(self.freedom, -cautious_t(self.value / self.error, self.skewness)))
+
+    def interval(self, alpha: float) -> tuple[float, float]:
+        """Return the true sums that either test accepts at the error rate `alpha`."""
+        from scipy.special import stdtrit
+
+        quantile = float(stdtrit(self.freedom, 1 - alpha / 2))
+        below, above = cautious_reach(quantile, np.array([-self.skewness, self.skewness])).tolist()
+        return self.value - below * self.error, self.value + above * self.error

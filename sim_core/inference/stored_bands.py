@@ -1,0 +1,140 @@
+"""Read the curves of an experiment's runs from the ledger, and add their bands to its comparison."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import groupby
+
+import numpy as np
+
+from quorumlab.sim_core.inference.bands import Bands, bands_of
+from quorumlab.sim_core.inference.comparison import by_p_value
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.model_interface.lengths import OPEN
+from quorumlab.sim_core.results.curves import series_behind
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.results.series import length_of, series_of, stored_series
+from quorumlab.sim_core.results.spans import Spans
+from quorumlab.sim_core.results.survivors import runs_of_whole_points
+from quorumlab.sim_core.settings.experiment import TimeConfig
+
+MAX_SERIES = 3
+MAX_POINTS = 8
+MAX_STEPS = 1_000
+FEWEST_STEPS = 50
+MAX_VALUES = 5_000_000
+"""The maximum number of values of one series in memory.
+
+Beyond that, spans of steps are averaged. All runs are always used.
+"""
+SAMPLED_RUNS = 200
+"""A metric is not a series if this many evenly spread runs all have only a single value."""
+
+
+def with_bands(
+    report: Report, ledger: Ledger, records: Sequence[RunRecord], time: TimeConfig
+) -> Report:
+    """Return a report with the bands of its first series.
+
+    The bands cover the baseline and the points with the most significant differences.
+
+    Args:
+        report: The comparison of the experiment.
+        ledger: The ledger of the runs.
+        records: The runs.
+        time: The experiment's time settings.
+    """
+    ranked = (comparison.point for comparison in sorted(report.comparisons, key=by_p_value))
+    labels = set(list(dict.fromkeys([report.baseline, *ranked]))[:MAX_POINTS])
+    runs = [record for record in runs_of_whole_points(records) if record.label in labels]
+    stored = stored_series(ledger, runs[:MAX_POINTS])
+    has_cost = meanings_of(records).has_cost
+    metrics = [*(comparison.metric for comparison in report.comparisons), *report.means]
+    series_names = dict.fromkeys(
+        series_behind(metric, stored, has_cost=has_cost) for metric in metrics
+    )
+    candidates = (
+        read_bands(ledger, runs, name, report.baseline, report.alpha, time)
+        for name in series_names
+        if name
+    )
+    bands: list[Bands] = []
+    for series_bands in filter(None, candidates):
+        bands.append(series_bands)
+        if len(bands) == MAX_SERIES:
+            break
+    return replace(report, bands=tuple(sorted(bands, key=_is_total)))
+
+
+def _is_total(bands: Bands) -> bool:
+    """Return whether the curves never fall. The steps at which such curves differ matter less."""
+    return not any((values[:, 1:] < values[:, :-1]).any() for values in bands.percentiles.values())
+
+
+def read_bands(
+    ledger: Ledger,
+    runs: Sequence[RunRecord],
+    name: str,
+    baseline: str,
+    alpha: float,
+    time: TimeConfig,
+) -> Bands | None:
+    """Return the bands of a series of finished runs, or None if it has only one step.
+
+    Runs that stopped early keep their final value, and counts are cumulative. The seeds of one draw
+    count as one pair.
+
+    Args:
+        ledger: The ledger of the runs.
+        runs: The finished runs.
+        name: The name of the series.
+        baseline: The label of the point that the other points are compared with.
+        alpha: The significance level of the difference bands.
+        time: The experiment's time settings.
+    """
+    key = stored_series(ledger, runs[:MAX_POINTS])[name]
+    is_count = meanings_of(runs).of(name).is_count
+    max_steps = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
+    n_steps = max(run.steps if run.horizon == OPEN else run.horizon for run in runs)
+    if n_steps == 1:  # a function's lists may have any length
+        n_steps = _longest(ledger, runs[:: max(1, len(runs) // SAMPLED_RUNS)], key)
+        n_steps = _longest(ledger, runs, key) if n_steps > 1 else n_steps
+    if n_steps < 2:
+        return None
+    grid = Spans.of(n_steps, max_steps)
+    points: dict[str, dict[tuple[int, int], Values]] = {}
+    draws: dict[str, dict[tuple[int, int], list[Values]]] = {}
+    for label, point_runs in groupby(runs, lambda run: run.label):  # one experiment at a time
+        for run, series in series_of(ledger, list(point_runs), [key]):
+            values = series.get(key, np.empty(0))
+            values = np.nancumsum(values) if is_count else values
+            curve = grid.means(_carried(values, length_of(run, series), run.horizon, n_steps))
+            points.setdefault(label, {})[run.pairing] = curve
+            draw = run.pairing if run.draw is None else (run.seed, run.draw)
+            draws.setdefault(label, {}).setdefault(draw, []).append(curve)
+    with np.errstate(over="ignore", invalid="ignore"):  # opposite infinities have no mean
+        means = {
+            label: {
+                draw: curves[0] if len(curves) == 1 else np.mean(curves, axis=0)
+                for draw, curves in point_draws.items()
+            }
+            for label, point_draws in draws.items()
+        }
+    return bands_of(name, grid, points, means, baseline, alpha, time)
+
+
+def _longest(ledger: Ledger, runs: Sequence[RunRecord], key: str) -> int:
+    return max(len(series.get(key, ())) for _, series in series_of(ledger, runs, [key]))
+
+
+def _carried(values: Values, length: int, horizon: int, n_steps: int) -> Values:
+    """Return a value for each step, carrying the final value to the horizon after an early stop."""
+    curve = np.full(n_steps, np.nan)
+    curve[: len(values)] = values[:n_steps]
+    known = curve[~np.isnan(curve)]
+    if len(known):
+        curve[length : horizon if horizon > 1 else n_steps] = known[-1]
+    return curve

@@ -1,0 +1,179 @@
+"""Choose the sentences of a sweep's answer. `sweeps/sentences.py` provides their wording.
+
+Missing runs come first, because they limit all later statements. Then each outcome with a finding
+gets a sentence, in the order of the outcomes and not of their p-values. A model may have dozens of
+outcomes, so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`.
+The remaining outcomes are only named.
+
+`answer.py` uses this if the report is about a sweep (`Report.is_sweep`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from quorumlab.sim_core.inference.cautions import on_few_replicates
+from quorumlab.sim_core.inference.claims import (
+    Caution,
+    Claim,
+)
+from quorumlab.sim_core.inference.column import Column
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.formatting import some
+from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.statements import (
+    Answer,
+    Statement,
+    of_ranking,
+    of_tradeoff,
+    on_last_values,
+    said_once,
+    stated,
+)
+from quorumlab.sim_core.inference.sweeps import sentences
+from quorumlab.sim_core.inference.sweeps.effect import FEW_SEEDS, Response, Sweep
+
+BRACKETS = "Brackets give means, by default at the lowest and highest value of a factor."
+# The maximum number of outcomes that get a sentence, and the number of characters after which no
+# further outcome gets one.
+MAX_RESPONSES = 8
+ROOM = 900
+
+ROOM_FOR_DETAILS = 400
+"""After this many characters, sentences are brief."""
+FEW_RUNS = 20
+"""Up to this many replicates, the shares of two outcomes are called rough."""
+
+
+def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) -> Answer:
+    """Return the missing runs, then each outcome's dependence on the factors, with a best point."""
+    statements = [Statement(text) for text in sentences.on_gaps(sweep)]
+    rankings = {ranking.metric: ranking for ranking in report.rankings}
+    shown = {response.metric for response in sweep.shown}
+    with_findings = [
+        response for response in sweep.responses if response.has_finding and not response.repeats
+    ]
+    with_findings.sort(key=lambda response: response.metric not in shown)
+    # "At the last step" goes into the heading, unless some outcomes are about the whole run.
+    is_mixed = any(response.column.is_derived for response in (*sweep.shown, *with_findings))
+    reported: list[Response] = []
+    is_ranked = False
+    has_groups = False
+    for response in with_findings:
+        is_full = (
+            len(reported) >= MAX_RESPONSES
+            or sum(len(statement.text) for statement in statements) > ROOM
+        )
+        # If only one outcome is left, it gets its sentence in place of a line that names it.
+        if is_full and response is not with_findings[-1]:
+            break
+        reported.append(response)
+        ranking = rankings.get(response.metric)
+        when = response.column.when if is_mixed else ""
+        if response.has_sentence:
+            is_brief = sum(len(statement.text) for statement in statements) > ROOM_FOR_DETAILS
+            words = sentences.on_response(sweep, response, when, is_brief=is_brief)
+            statements.append(of_response(sweep, response, words, ranking if is_ranked else None))
+        if response.groups and not (has_groups and response.shown):
+            text = sentences.on_groups(sweep, response)
+            has_groups = True
+            statements.append(Statement(text, lead=response.column.words))
+        if ranking and not is_ranked:
+            statements = [*statements, of_ranking(ranking)]
+            is_ranked = True
+    omitted = [
+        response for response in sweep.responses if all(response is not other for other in reported)
+    ]
+    statements += map(Statement, sentences.on_the_rest(sweep, omitted))
+    statements += map(Statement, sentences.on_lone_points(sweep))
+    statements += _read_too_late(
+        response.column for response in omitted if not response.has_finding
+    )
+    statements += map(of_ranking, () if is_ranked else report.rankings[:1])
+    statements += of_tradeoff(report.tradeoff)[:1] if report.tradeoff else []
+    factors = [sweep.layout.factors[axis].short_name for axis in sweep.layout.order_of_sweep]
+    names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
+    step = " at the last step" if report.is_last_step and not is_mixed else ""
+    legend = (
+        BRACKETS if sweep.layout.is_grid and any(response.shown for response in reported) else ""
+    )
+    notes = tuple(filter(None, [*_notes_on_sweep(sweep), *on_last_values(report), legend]))
+    heading = f"How do the results{step} depend on {names}?"
+    return Answer(heading, (*said_once(statements), *further), notes, legend)
+
+
+def _read_too_late(columns: Iterable[Column]) -> list[Statement]:
+    """Return a caution for the first metric that seems unaffected, but may have been reset."""
+    for column in columns:
+        for label in column.finite:
+            cautions = column.reading_cautions(label)
+            if cautions:
+                return [stated(Claim(f"{column.metric} is read at the end of the run"), cautions)]
+    return []
+
+
+def of_response(
+    sweep: Sweep, response: Response, words: str, ranking: Ranking | None = None
+) -> Statement:
+    """Return the sentence on an outcome with its cautions.
+
+    Args:
+        sweep: The analysed sweep.
+        response: The effects on the outcome.
+        words: The sentence without its cautions.
+        ranking: If given, the sentence also names the best point of this ranking.
+    """
+    cautions = [caution for effect in response.shown for caution in effect.cautions]
+    cautions = list({caution.gist: caution for caution in reversed(cautions)}.values())[::-1]
+    undefined = sentences.on_undefined(sweep.layout, response)
+    if undefined:
+        cautions.insert(0, Caution(undefined))
+    claim = Claim(words)
+    if ranking is not None:
+        leader = ranking.standings[0].label
+        n_more = len(ranking.best) - 1
+        others = ""
+        if n_more > 1:
+            others = f", or one of {n_more:,} others"
+        elif n_more == 1:
+            others = f" or {ranking.best[-1]}"
+        claim = Claim(f"{claim.words}. Best: {leader}{others}", (leader,))
+        cautions += [Caution(caution.gist) for caution in ranking.cautions if not n_more]
+    return stated(claim, tuple(cautions), response.column.words)._replace(metric=response.metric)
+
+
+def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
+    first = sweep.lead
+    column = first.column
+    sizes = sorted(map(len, first.column.finite.values()))
+    yield from sentences.on_fit(first)
+    layout = sweep.layout
+    if layout.is_grid and not layout.is_complete:
+        yield "Each claim compares only points that differ in that factor alone."
+        pairs = zip(layout.factors, layout.blocks, strict=True)
+        unknown = [factor.short_name for factor, blocks in pairs if not blocks]
+        if unknown:
+            yield f"To learn the effect of {some(unknown)}, add a point that differs from another in nothing else."
+    if any(response.unconfirmed for response in sweep.responses):
+        if sizes[-1] <= FEW_SEEDS:
+            yield "So few replicates can confirm little. Run 30, which is the default."
+        else:
+            yield "Unconfirmed: significant by itself, but not among all tests. More replicates can settle it."
+        return
+    if column.is_exact or column.are_copies or not sweep.layout.is_grid:
+        return
+    median_size = sizes[(len(sizes) - 1) // 2]
+    if median_size == 1:
+        yield "With one run of each point, nothing is tested. These shapes may owe something to chance."
+    elif first.groups and median_size <= FEW_RUNS:
+        yield f"With {median_size:,} replicates, the shares of the two outcomes are rough. For better ones, run 100."
+    elif not first.shown and not all(effect.is_small or effect.is_zero for effect in first.effects):
+        runs = (
+            f"{median_size:,} replicates"
+            if sizes[0] == sizes[-1]
+            else f"about {median_size:,} results a point"
+        )
+        yield f"An effect can hide in the noise of {runs}. Four times as many halve the noise."
+        yield from sentences.on_nearest(sweep)
+    elif any(effect.p is not None for effect in first.shown) and not column.batch_sizes:
+        yield from on_few_replicates([median_size])

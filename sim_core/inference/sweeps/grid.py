@@ -1,0 +1,389 @@
+"""Test whether each factor of a grid, and each pair of factors, has an effect on one metric.
+
+Each block of lines (`lines.py`) is tested by itself. A full grid is one block.
+
+A `Term` (`contrasts.py`) gives weighted sums of the cells' means, which are all 0 if there is no
+effect. `_Tests` checks whether those sums exceed their noise. The estimate of the noise depends on
+the runs:
+
+- With replicates, the noise is the scatter of the replicates (`estimates.py`).
+- If all replicates give the same sums, the effect is deterministic and has no p-value. However,
+  small counts, or only two replicates, can agree by chance. The rounding error of the values is
+  then the noise.
+- With one run per point, the roughness of the grid serves as the noise (`_roughness`). An effect
+  that stands out from the roughness is described, but gets no p-value.
+
+Each effect ends in one of three states: it is shown and has a shape, it is known to be smaller than
+the smallest effect (`Shape.NONE`), or neither is known (`Shape.UNCLEAR`). For example, the means
+100.0, 100.1 and 100.0 have no relevant effect if each is known to ± 0.2, and no clear effect if
+each is known to ± 20.
+
+The p-values are not adjusted yet. `analysis.py` does that, and can still withdraw a shape.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import combinations
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.inference.claims import Cautions
+from quorumlab.sim_core.inference.column import RUNS_FOR_A_FACT, Column
+from quorumlab.sim_core.inference.sweeps.contrasts import Term
+from quorumlab.sim_core.inference.sweeps.effect import (
+    FEW_SEEDS,
+    PLAIN,
+    Block,
+    FactorEffect,
+    Mean,
+)
+from quorumlab.sim_core.inference.sweeps.estimates import Estimates, means_of, with_errors
+from quorumlab.sim_core.inference.sweeps.layout import Layout
+from quorumlab.sim_core.inference.sweeps.lines import (
+    Codes,
+    blocks_of,
+    group_codes,
+    varying_axes,
+)
+from quorumlab.sim_core.inference.sweeps.shapes import (
+    MONOTONE_SHAPES,
+    Shape,
+    jump_of,
+    landmarks_of,
+    pairwise,
+    shape_of,
+)
+from quorumlab.sim_core.inference.sweeps.surface import (
+    Surface,
+    spans_powers_of_ten,
+)
+from quorumlab.sim_core.results.events import ROUNDING, Values, scale_of
+
+STANDS_OUT = 0.002
+"""Without replicates, an effect is described if its p-value against the roughness is below this."""
+MOST = 0.3
+"""Without replicates, a factor among several is also described from this share of the variance."""
+FEWEST_DIFFERENCES = 3
+SHORT = 12
+SPARSE = 10
+"""A grid is sparse if it has over this many times as many combinations of levels as cells.
+
+`_roughness` does not allocate an array of all combinations for a sparse grid.
+"""
+
+
+class _Plan(NamedTuple):
+    """The cells of a block, the factors that its lines run along, and the terms to test."""
+
+    cells: Codes
+    axes: tuple[int, ...]
+    terms: list[Term]
+
+
+class Grid:
+    """Analyses the metrics of a grid. Metrics that lack the same cells share their contrasts."""
+
+    def __init__(self, layout: Layout) -> None:
+        self._layout = layout
+        self._plans: dict[bytes, list[_Plan]] = {}
+
+    def blocks(self, column: Column, smallest: float | None) -> tuple[list[Block], Surface]:
+        """Return the effects in each block, and all means.
+
+        Differences below `smallest` do not matter.
+        """
+        layout = self._layout
+        sizes = np.array([len(column.finite.get(label, ())) for label in layout.labels])
+        has_replicates = 2 * (sizes > 1).sum() > (sizes > 0).sum()
+        # If most cells have replicates, cells with a single run are left out, since their noise is
+        # unknown. Otherwise, every cell with a value counts.
+        cells = np.flatnonzero(sizes > has_replicates)
+        if cells.tobytes() not in self._plans:
+            self._plans = {cells.tobytes(): self._plans_of(cells)}
+        plans = self._plans[cells.tobytes()]
+        has_all = len({layout.labels[cell] for cell in cells}) == len(column.finite)
+        tests_of = partial(_Tests, layout, column, smallest=smallest, has_all=has_all)
+        all_tests = tests_of(cells)
+        on_lines = np.unique(np.concatenate([plan.cells for plan in plans] or [cells]))
+        total_squares = (all_tests if len(on_lines) == len(cells) else tests_of(on_lines)).squares
+        blocks = []
+        for plan in plans:
+            tests = all_tests if len(plan.cells) == len(cells) else tests_of(plan.cells)
+            effects = map(tests.effect, plan.terms)
+            # Shares of a common total show which factor matters most, even across blocks.
+            scaled = (
+                replace(effect, share=effect.share * tests.squares / total_squares)
+                for effect in effects
+            )
+            blocks.append(Block(plan.axes, tests.surface, tuple(scaled)))
+        return blocks, all_tests.surface
+
+    def _plans_of(self, cells: Codes) -> list[_Plan]:
+        codes = self._layout.codes
+        ordered = [factor.is_number for factor in self._layout.factors]
+        axes_of: dict[tuple[int, ...], list[int]] = {}
+        for axis in range(len(ordered)):
+            for block in blocks_of(codes[cells], axis):
+                axes_of.setdefault(tuple(cells[block].tolist()), []).append(axis)
+        plans = []
+        for block_cells, axes in axes_of.items():
+            plan_cells = np.array(block_cells)
+            pairs = [
+                pair
+                for pair in combinations(varying_axes(codes[plan_cells]), 2)
+                if {*pair} & {*axes}
+            ]
+            terms = [
+                Term(codes[plan_cells], term_axes, ordered)
+                for term_axes in (*combinations(axes, 1), *pairs)
+            ]
+            plans.append(_Plan(plan_cells, tuple(axes), terms))
+        return plans
+
+
+def summary_of(layout: Layout, metric: str, blocks: Sequence[Block]) -> list[FactorEffect]:
+    """Return the clearest effect among the blocks for each factor and each pair."""
+    by_factors: dict[frozenset[str], list[FactorEffect]] = {}
+    for block in blocks:
+        for effect in block.effects:
+            by_factors.setdefault(frozenset(effect.factors), []).append(effect)
+    names = [factor.name for factor in layout.factors]
+    effects = []
+    for factors in (*combinations(names, 1), *combinations(names, 2)):
+        untested = FactorEffect(metric, factors, Shape.UNCLEAR, 0.0, None, is_estimable=False)
+        candidates = by_factors.get(frozenset(factors), [untested])
+        effect = max(candidates, key=_clearness)
+        if len({candidate.shape for candidate in candidates if candidate.is_shown}) > 1:
+            effect = replace(effect, shape=Shape.DIFFERS)
+        effects.append(effect)
+    return [_with_stronger_first(layout, effect, effects) for effect in effects]
+
+
+def _clearness(effect: FactorEffect) -> tuple[bool, bool, bool, bool, bool, float]:
+    is_unclear = effect.shape == Shape.UNCLEAR
+    is_unconfirmed = effect.unconfirmed is not None
+    return (
+        effect.is_shown,
+        is_unconfirmed,
+        effect.is_estimable,
+        is_unclear,
+        not effect.is_zero,
+        effect.share,
+    )
+
+
+def _with_stronger_first(
+    layout: Layout, effect: FactorEffect, effects: Sequence[FactorEffect]
+) -> FactorEffect:
+    """Order the factors of a shown interaction: numeric factors first, then by their share."""
+    if not effect.is_shown:
+        return effect
+    axes = sorted(
+        map(layout.axis, effect.factors),
+        key=lambda index: (not layout.factors[index].is_number, -round(effects[index].share, 9)),
+    )
+    return replace(effect, factors=tuple(layout.factors[axis].name for axis in axes))
+
+
+class _Tests:
+    """Tests the means of one metric in the cells that have them."""
+
+    def __init__(
+        self, layout: Layout, column: Column, cells: Codes, *, smallest: float | None, has_all: bool
+    ) -> None:
+        """`has_all` is False if points with a single run have been left out."""
+        self._layout = layout
+        self._column = column
+        self._alpha = column.alpha
+        self._labels = [layout.labels[cell] for cell in cells]
+        self._codes = layout.codes[cells]
+        self._scale = scale_of(*column.finite.values())
+        self._samples = [column.finite[label] / self._scale for label in self._labels]
+        self._sizes = np.array([len(values) for values in self._samples])
+        self._smallest = (smallest or 0.0) / self._scale
+        runs = np.concatenate(self._samples)
+        self.squares = max(float(((runs - runs.mean()) ** 2).sum()), ROUNDING**2)
+        self._gaps = np.diff(np.unique(runs))
+        self._is_small_count = 0 < len(self._gaps) <= 2 and bool(
+            (self._gaps == 1 / self._scale).all()
+        )
+        self._means = means_of(column, self._labels, self._scale)
+        self._n_runs = sum(len(column.points[label]) for label in self._labels)
+        self._has_all = has_all
+        self._is_exact = column.is_exact or column.are_copies
+        self._is_single = self._sizes.min() == 1 and not self._is_exact
+        values = self._means.values
+        is_by_ratios = spans_powers_of_ten(values, self._samples)
+        if self._is_single:
+            errors = np.full(len(cells), _roughness(values, self._codes))
+            if is_by_ratios:
+                errors = values * _roughness(np.log(values), self._codes)
+            self._means = with_errors(values, errors, 1.0)
+        self.surface = Surface(layout, self._codes, self._means, self._scale, is_by_ratios)
+
+    def effect(self, term: Term) -> FactorEffect:
+        effect = self._tested(term)
+        return self._with_shape(effect, term) if effect.is_shown and len(term.axes) == 1 else effect
+
+    def _tested(self, term: Term) -> FactorEffect:
+        names = tuple(self._layout.factors[axis].name for axis in term.axes)
+        effect = FactorEffect(self._column.metric, names, Shape.UNCLEAR, 0.0, None)
+        if not term.is_estimable:
+            return replace(effect, is_estimable=False)
+        sums = self._means.combined(term.contrasts)
+        fitted = term.fitted(self._means.values)
+        isolated = term.isolated(self._means.values)
+        if np.abs(fitted).max() <= ROUNDING and (sums.is_exact or self._is_single):
+            is_zero = self._has_all and bool(np.abs(isolated).max() <= ROUNDING)
+            return replace(
+                effect,
+                shape=Shape.NONE if self._has_all else Shape.UNCLEAR,
+                is_small=is_zero,
+                is_zero=is_zero,
+            )
+        share = min(1.0, float(self._sizes @ fitted**2) / self.squares)
+        p = self._p(term, sums)
+        if p is not None and self.surface.is_by_ratios:
+            p = self._p_with_ratios(term, p)
+        is_plain = self._is_plain(term, share)
+        is_shown = p is None or p < self._alpha or is_plain
+        if self._is_single:
+            is_large = share >= MOST and len(term.axes) == 1 < len(varying_axes(self._codes))
+            is_shown = p is None or p < STANDS_OUT or is_large
+            p = None
+            # If only a few of many runs have a value, they give too poor an estimate of the noise.
+            is_shown = is_shown and 2 * self._sizes.sum() >= self._n_runs
+        can_be_small = self._has_all and not self._is_single and not self.surface.is_by_ratios
+        is_small = can_be_small and self._is_small(term, sums, isolated)
+        shape = Shape.DIFFERS if is_shown else Shape.NONE if is_small else Shape.UNCLEAR
+        return replace(effect, shape=shape, share=share, p=p, is_small=is_small, is_plain=is_plain)
+
+    def _is_plain(self, term: Term, share: float) -> bool:
+        """Return whether an effect stands far above the scatter of only two or three replicates.
+
+        With so few seeds, the main test has hardly any degrees of freedom, and can miss an obvious
+        effect. This check treats all runs as independent. That is too lenient for a finding, so
+        such an effect is only reported as `unconfirmed` if the main test is not significant.
+        """
+        from scipy.special import fdtrc
+
+        if len(term.axes) > 1 or not 1 < self._sizes.min() <= self._sizes.max() <= FEW_SEEDS:
+            return False
+        effect_freedom = len(term.levels[0]) - 1
+        noise_freedom = int((self._sizes - 1).sum())
+        rounding = self._gaps[0] ** 2 / 12 if self._is_small_count else 0.0
+        noise_share = (
+            sum(len(sample) * (sample.var() + rounding) for sample in self._samples) / self.squares
+            + ROUNDING
+        )
+        return bool(
+            fdtrc(
+                effect_freedom,
+                noise_freedom,
+                share / effect_freedom / (noise_share / noise_freedom),
+            )
+            < PLAIN
+        )
+
+    def _p(self, term: Term, sums: Estimates) -> float | None:
+        """Return the p-value, or None if all replicates show the same effect, and not by chance."""
+        # Counts and events often agree by chance, so no mean is more precise than their rounding.
+        rounding = self._gaps.min(initial=2.0) ** 2 / 12 / self._sizes
+        if sums.is_exact:
+            is_fact = self._sizes.min() >= RUNS_FOR_A_FACT and not self._is_small_count
+            if self._is_exact or self._is_single or (is_fact and not self._column.is_measured):
+                return None
+            errors = np.maximum(np.sqrt(rounding), 10 * ROUNDING)
+            rounded = with_errors(self._means.values, errors, self._sizes.min() - 1.0)
+            return rounded.combined(term.contrasts).p_of_all()
+        # Neighbouring values get no tests of their own. Their runs differ in an event so rarely
+        # that the replicates often miss it, and those tests would then be far too certain.
+        return sums.p_of_all()
+
+    def _p_with_ratios(self, term: Term, p_of_differences: float) -> float:
+        """Also test the logarithms of the means, in which the largest means do not dominate."""
+        sums = self.surface.judged.combined(term.contrasts)
+        if sums.is_exact:  # on every seed, the means have the same ratios
+            return p_of_differences
+        return min(1.0, 2 * p_of_differences, 2 * sums.p_of_all())
+
+    def _is_small(self, term: Term, sums: Estimates, isolated: Values) -> bool:
+        """Return whether an effect is too small to matter, on average and in each group."""
+        beyond_noise = np.abs(isolated) - 3 * np.sqrt(self._means.variances)
+        if 2 * beyond_noise.max() >= self._smallest:
+            return False
+        if len(term.axes) == 1:
+            moves = pairwise(self._means.combined(term.profile))[0]
+            return bool((np.abs(moves.values) + moves.margins(self._alpha)).max() < self._smallest)
+        margin = np.linalg.norm(sums.margins(self._alpha)) / np.linalg.norm(term.contrasts)
+        return bool(np.ptp(term.fitted(self._means.values)) + 2 * margin < self._smallest)
+
+    def _with_shape(self, effect: FactorEffect, term: Term) -> FactorEffect:
+        """Add the shape of the mean over all other factors. `slices.py` refines this shape."""
+        factor = self._layout.factors[term.axes[0]]
+        profile = self._means.combined(term.profile)
+        levels = [factor.levels[code] for code in term.levels[0]]
+        judged = self.surface.judged.combined(term.profile)
+        shape = Shape.DIFFERS
+        jump = None
+        if factor.is_number:
+            shape = shape_of(judged, self._alpha, are_logarithms=self.surface.is_by_ratios)
+        if shape in MONOTONE_SHAPES:
+            jump = jump_of(profile, np.array(factor.positions)[term.levels[0]])
+        lines = term.lines_through(landmarks_of(shape, judged.values))
+        return replace(
+            effect,
+            shape=shape,
+            means=tuple(map(Mean, levels, (profile.values * self._scale).tolist())),
+            jump=jump and (levels[jump[0]], levels[jump[1]]),
+            cautions=self._cautions(lines),
+        )
+
+    def _cautions(self, lines: Codes) -> Cautions:
+        """Return the cautions about the two points that show an effect best."""
+        column = self._column
+        means = self._means.values
+        line = lines[np.ptp(means[lines], axis=1).argmax()] if len(lines) else np.arange(len(means))
+        lowest = int(means[line].argmin())
+        highest = int(means[line].argmax())
+        pair = [self._labels[line[place]] for place in sorted((lowest, highest))]
+        cautions = [*column.cautions_for(*pair), column.why_withheld(column.evidence(*pair))]
+        return tuple(filter(None, cautions))
+
+
+def _roughness(means: Values, codes: Codes) -> float:
+    """Return the standard deviation of single runs around a smooth surface.
+
+    Third-order differences remove the smooth trend, and their median is robust to a jump. A grid
+    that is too small for such differences counts as smooth.
+    """
+    axes = varying_axes(codes) or [0]
+    codes = np.array([np.unique(codes[:, axis], return_inverse=True)[1] for axis in axes]).T
+    if math.prod((codes.max(axis=0) + 1).tolist()) > SPARSE * len(means):
+        longest = int(codes.max(axis=0).argmax())  # a row for each line along that factor
+        codes = np.array([group_codes(codes, [longest]), codes[:, longest]]).T
+    differences = np.full(codes.max(axis=0) + 1, np.nan)
+    differences[tuple(codes.T)] = means
+    orders = [0] * differences.ndim
+    upper_bound = math.inf
+    if differences.ndim == 1 and 1 < len(means) < SHORT:  # a jump spoils most third differences
+        upper_bound = (
+            float(np.abs(np.diff(differences[np.isfinite(differences)])).min()) * len(means) / 2
+        )
+    for _ in range(3):
+        axis = max(
+            range(differences.ndim),
+            key=lambda dim: (differences.shape[dim] > 1, -orders[dim], differences.shape[dim]),
+        )
+        differences = np.diff(differences, axis=axis)
+        orders[axis] += 1
+    differences = differences[np.isfinite(differences)]
+    if len(differences) < FEWEST_DIFFERENCES:
+        return 0.0
+    gain = math.sqrt(math.prod(math.comb(2 * order, order) for order in orders))
+    return min(upper_bound, float(np.median(np.abs(differences))) / 0.6745 / gain)

@@ -1,0 +1,177 @@
+"""Name the shape of a curve whose means are known to differ: it rises, falls, peaks or dips.
+
+Noisy means nearly always have their maximum at some inner level, and calling it a peak would send
+the user to an optimum that does not exist. `shape_of` therefore examines *moves*, which are the
+differences between any two levels. A move counts if it is significant among all moves, and is not
+tiny compared with the range of the curve.
+
+- If a move up is followed by a move down, the curve peaks. In the other order, it dips.
+- If no move goes down, and the means lie close to a rising curve, it rises. Likewise, it falls.
+- In any other case, such as a wave, the means only differ.
+
+For example, the means 0, 5, 10 and 9 peak if they are precise. With a standard error of 1, the last
+move may be noise, and they rise:
+
+>>> def shape(error):
+...     means = Estimates(np.array([0.0, 5.0, 10.0, 9.0]), error * np.eye(4), np.full(4, 9.0))
+...     return str(shape_of(means, alpha=0.05))
+>>> shape(0.01), shape(1.0)
+('peaks', 'rises')
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+import numpy as np
+
+from quorumlab.sim_core.inference.sweeps.estimates import Estimates, averaging
+from quorumlab.sim_core.inference.sweeps.lines import Codes
+from quorumlab.sim_core.results.courses import n_swings
+from quorumlab.sim_core.results.events import Values
+
+MAX_COMPARED = 32
+"""More levels are averaged with their neighbours before they are compared in pairs."""
+N_STRETCHES = 10
+SMOOTH = 0.7
+"""The share of a long curve's variance that the means of its stretches need to represent it."""
+LEAST_TURN = 0.05
+"""A move counts if it exceeds this share of the range."""
+LEAST_RATIO = 1.2
+"""If the means span powers of ten, a move also counts if it exceeds this ratio."""
+SECOND_TURN = 0.12
+"""A curve is not a simple peak if it also sinks this share of its range below both its ends."""
+MONOTONE = 0.7
+"""Share of the variance of the means that a curve without turns must explain."""
+STEEP = 1.5
+"""A jump changes this many times as much as a straight line would."""
+CLEAR = 3.5
+"""A jump also exceeds that line by this many standard errors of a typical step."""
+
+
+class Shape(StrEnum):
+    """The form of a factor's effect on a metric."""
+
+    RISES = "rises"
+    FALLS = "falls"
+    PEAKS = "peaks"
+    DIPS = "dips"
+    DIFFERS = "differs"
+    """Categories, interactions and other shapes."""
+    NONE = "none"
+    """Shown to be too small to matter."""
+    UNCLEAR = "unclear"
+
+
+MONOTONE_SHAPES = (Shape.RISES, Shape.FALLS)
+TURNS = (Shape.PEAKS, Shape.DIPS)
+
+
+def _coarse(profile: Estimates) -> Estimates:
+    n_levels = len(profile.values)
+    if n_levels <= MAX_COMPARED and isinstance(profile.noise, np.ndarray):
+        return profile.compact()
+    return profile.combined(
+        averaging(np.arange(n_levels) * min(n_levels, MAX_COMPARED) // n_levels)
+    ).compact()
+
+
+def pairwise(profile: Estimates) -> tuple[Estimates, Codes, Codes]:
+    """Return each mean minus each earlier mean, with the indices of the earlier and the later."""
+    profile = _coarse(profile)
+    n_levels = len(profile.values)
+    earlier, later = np.triu_indices(n_levels, 1)
+    differences = profile.combined(np.eye(n_levels)[:, later] - np.eye(n_levels)[:, earlier])
+    return differences, earlier, later
+
+
+def shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool = False) -> Shape:
+    """Return the shape of means that are known to differ. A turn needs evidence for both sides.
+
+    A long curve nearly always has some ripples that pass the test. If such a curve has no simple
+    shape, but is well approximated by the means of its stretches, it gets the shape of those means.
+    """
+    shape = _shape_of(profile, alpha, are_logarithms=are_logarithms)
+    n_levels = len(profile.values)
+    if shape != Shape.DIFFERS or n_levels < 2 * N_STRETCHES:
+        return shape
+    stretches = np.arange(n_levels) * N_STRETCHES // n_levels
+    smooth = profile.combined(averaging(stretches))
+    if smooth.values[stretches].var() < SMOOTH * profile.values.var():
+        return shape
+    return _shape_of(smooth, alpha, are_logarithms=are_logarithms)
+
+
+def _shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool) -> Shape:
+    (moves, earlier, later) = pairwise(profile)
+    means = _coarse(profile).values
+    min_move: float | Values = LEAST_TURN * np.ptp(means)
+    if are_logarithms:
+        min_move = min(LEAST_TURN * np.ptp(means), np.log(LEAST_RATIO))
+    elif means.min() > means.max() / 1e12 > 0:  # a doubling among the small means still counts
+        min_move = np.minimum(np.minimum(means[earlier], means[later]), min_move)
+    is_shown = _are_shown(moves, alpha) & (abs(moves.values) > min_move)
+    up = is_shown & (moves.values > 0)
+    down = is_shown & (moves.values < 0)
+    if up.any() and down.any():
+        has_peak = later[up].min() <= earlier[down].max()
+        has_dip = later[down].min() <= earlier[up].max()
+        upright = means if has_peak else -means
+        is_wave = min(upright[0], upright[-1]) - upright.min() > SECOND_TURN * np.ptp(means)
+        if has_peak == has_dip or is_wave:
+            return Shape.DIFFERS
+        return Shape.PEAKS if has_peak else Shape.DIPS
+    if not down.any() and _rises(means):
+        return Shape.RISES
+    return Shape.FALLS if not up.any() and _rises(-means) else Shape.DIFFERS
+
+
+def _are_shown(moves: Estimates, alpha: float) -> np.typing.NDArray[np.bool_]:
+    """Test each move against its own noise, and against the more reliable noise of all moves."""
+    from scipy.special import stdtr
+
+    p = moves.p_of_each()
+    if not moves.is_exact:
+        errors = np.sqrt(np.maximum(moves.variances, moves.variances.mean()))
+        p = np.minimum(p, 2 * stdtr(moves.joint_freedom()[1], -moves.supported / errors))
+    return p < alpha / len(p)
+
+
+def _rises(means: Values) -> bool:
+    rising = (np.maximum.accumulate(means) + np.minimum.accumulate(means[::-1])[::-1]) / 2
+    return bool(((means - rising) ** 2).mean() < (1 - MONOTONE) * means.var())
+
+
+def jump_of(profile: Estimates, levels: Values) -> tuple[int, int] | None:
+    """Return the closest two indices that enclose most of a rise or fall, if that part is steep."""
+    means = profile.values
+    n_levels = len(levels)
+    sign = np.sign(means[-1] - means[0])
+    total_change = np.ptp(means)
+    error = np.median(np.linalg.norm(np.diff(profile.noise), axis=0))
+    for width in range(1, max(1, (n_levels - 1) // 3) + 1):
+        changes = sign * (means[width:] - means[:-width])
+        first = int(changes.argmax())
+        last = first + width
+        if changes[first] > total_change * (1 / 2 if width == 1 else 2 / 3):
+            linear_share = max(
+                width / (n_levels - 1), (levels[last] - levels[first]) / np.ptp(levels)
+            )
+            is_clear = changes[first] - linear_share * total_change > CLEAR * error
+            if is_clear and changes[first] >= STEEP * linear_share * total_change:
+                return first, last
+    return None
+
+
+def landmarks_of(shape: Shape, means: Values) -> list[int]:
+    """Return the indices of the means that show a shape."""
+    lowest = int(means.argmin())
+    highest = int(means.argmax())
+    last = len(means) - 1
+    turns = {Shape.RISES: [], Shape.FALLS: [], Shape.PEAKS: [highest], Shape.DIPS: [lowest]}
+    return [0, *turns[shape], last] if shape in turns else [lowest, highest]
+
+
+def has_waves(means: Values) -> bool:
+    """Return whether means go up and down: they pass between low and high at least three times."""
+    return n_swings(means) >= 3

@@ -1,0 +1,50 @@
+"""The model's process: the part of quorumlab that imports a user's model and runs it.
+
+A user's model may need another Python than quorumlab, and it may crash, hang or keep state from one
+run to the next. So quorumlab never imports a model into its own processes. It starts this package
+in the user's Python, in a private copy of the project, and sends requests to it. In this package,
+*quorumlab* means that other side: the driver or the worker that has started the process
+(`user_models/process/handle.py`).
+
+quorumlab need not be installed in the user's Python. This package therefore uses only the standard
+library of Python 3.9, and only relative imports. It looks into libraries such as Mesa and NumPy
+only if the model has imported them. `__main__` says why it is called `quorumlab_worker` there.
+
+Terms
+-----
+
+- A *request* asks for a run, or for a *task* that prepares or checks runs. It is answered with
+  *responses*. Each is one line of JSON (`messages`).
+- The *description* is what can be seen of a model without running it, such as its parameters.
+- The *binding* says how the model is called, what ends a run and what is read. quorumlab chooses
+  the binding from the description (`user_models/binding`) and stores it. This package only
+  follows it, so that a later change of a guess cannot change a replay.
+- A *stepper* advances a model that has `step()`. Other models do their whole run in one call.
+- A *doubt* is a warning that is shown beside the results (`protocol.doubt`).
+
+The order of events
+-------------------
+
+1. `__main__` starts `server`. The process splits: the parent becomes the `watcher`, which cleans up
+   after the model, and the child goes on as the server.
+2. The first request is empty. `target` decides whether the model is a function or class
+   (`python_model`), a script or notebook (`python_script`), or a shell command or another program
+   (`commands`). The model is loaded and described, and `forking` finds out whether forks of this
+   process are safe. `shared_libraries` can spare other processes most of that import.
+3. Before the runs, quorumlab may ask for a short trial of the model (`trials`).
+4. For each run of a Python model, `server` forks. In the fork, `calling` seeds the generators and
+   calls or steps the model, `reading` finds its results, and `checkpoints` saves or restores it.
+5. `ending` completes the model's files, and the last response brings the results.
+
+Meanwhile, `opened` and `startup` record which files the run uses, and `position` shows quorumlab
+where the run stands. `probe` times and profiles a model for `profile` and `benchmark`.
+
+For example, a run of two steps exchanges these lines, with most keys left out:
+
+    quorumlab:  {}
+    process:    {"form": "class", "signatures": {"step": {"parameters": {"n": 10}}}, "done": true}
+    quorumlab:  {"binding": {"kind": "steps"}, "parameters": {"n": 50}, "seed": 7, "steps": 2}
+    process:    {"step": 1, "metrics": {"sheep": 48.0}}
+    process:    {"step": 2, "metrics": {"sheep": 45.0}}
+    process:    {"metrics": {"sheep": 45.0}, "length": 2, "done": true}
+"""

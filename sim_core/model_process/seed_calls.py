@@ -1,0 +1,327 @@
+"""See each call with which the model's code seeds a generator, and choose the seed that it gets.
+
+`np.random.seed(42)` gives every replicate the same numbers, and `default_rng()` gives numbers that nobody
+can repeat. No source is searched for such calls. Instead, the functions and classes of `WATCHED` are
+replaced before the model is imported, so `SeedCalls.choose` gets the real argument of each call:
+
+    argument                    the generator gets
+    a seed from quorumlab       that seed
+    None                        a seed that is derived from the run's seed
+    any other seed              that seed, or with `fixed_seeds=vary`, one that is `varied` by the run's seed
+
+One run cannot tell the 42 from a seed such as `seed + 1`. So every other seed is passed to `note`, and
+quorumlab compares these notes between replicates (`user_models/parameters/shared_seeds.py`).
+
+A call counts if the model's own code makes it. A library's call counts if it seeds a global generator, or
+if the library has got that seed from the model's line, as in `nx.gnp_random_graph(9, 0.5, seed=42)`. What a
+library does while it is imported never counts. Compiled code is not seen, and of other
+processes only forks and the Pythons of a command (`command_seeds.py`).
+
+The plain script of a run gets a copy of this code (`user_models/script`), so it imports nothing of its package.
+"""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import inspect
+import linecache
+import operator
+import os
+import random
+import re
+import sys
+from _thread import get_ident
+from collections import deque
+from collections.abc import Callable, Collection, Iterator
+from types import FrameType
+from typing import Any
+
+WATCHED = {
+    "random": ("seed",),
+    "numpy.random": ("seed", "default_rng", "RandomState", "SeedSequence", "PCG64", "PCG64DXSM", "MT19937", "Philox", "SFC64"),
+    "torch": ("manual_seed",),
+}  # fmt: skip
+OF_GLOBAL_GENERATORS = ("random.seed", "numpy.random.seed", "torch.manual_seed")
+TAKING_32_BITS = ("numpy.random.seed", "numpy.random.RandomState")
+SEED_KEYWORDS = ("seed", "a", "entropy", "key")
+SEED_WORD = re.compile(r"seed|random_?state|rng", re.IGNORECASE)
+CELL_HEADING = re.compile(r"# cell (\d+)\n")
+"""What `calling.notebooks.python_of` writes above each cell."""
+MAX_CALLERS = 3
+"""Lines that tell calls apart. A helper such as `make_generator(seed)` has one line, and several callers."""
+MAX_SEARCHED = 200
+"""How many parts of a library's arguments are searched for a seed."""
+
+
+def varied(given: Any, seed: int) -> Any:
+    """Return the seed that stands for a fixed one in the run with `seed`.
+
+    Different integers stay different, and one that fits into 31 or 32 bits still does.
+
+    >>> varied(42, 1), varied(43, 1), varied(42, 2)
+    (446025733, 446025734, 1995186013)
+    """
+    offset = hashed(f"{seed}/fixed")
+    if isinstance(given, int):
+        return given - given % 2**31 + (given + offset) % 2**31
+    if isinstance(given, list):
+        return [varied(each, seed) for each in given]
+    return hashed(f"{seed}/fixed/{given!r}")
+
+
+def hashed(words: str) -> int:
+    """Return 128 bits of a string's hash."""
+    return int.from_bytes(hashlib.sha256(words.encode()).digest()[:16], "little")
+
+
+def plain_seed(given: Any) -> Any:
+    """Return a seed as an integer, a list or a string. Return None for an object such as a generator."""
+    if isinstance(given, (float, str, bytes, bytearray)):
+        return given
+    if isinstance(given, (list, tuple, range)) or getattr(given, "ndim", 0) > 0:
+        parts = [plain_seed(each) for each in given]
+        return parts if all(isinstance(each, (int, list)) for each in parts) else None
+    return operator.index(given) if hasattr(given, "__index__") else None
+
+
+class SeedCalls:
+    """The calls of this process that seed a generator. Get the one instance from `seed_calls`."""
+
+    def __init__(self) -> None:
+        self.package = ""
+        """The module or package of the model. It is the model's own code even if it is installed."""
+        self.note: Callable[[str, list[str], Any], object] = lambda *_: None
+        """Gets the name of the function, the lines from the call outwards, and the seed."""
+        self.n_unseeded: dict[str, int] = {}
+        """How many generators without a seed each function of the model has made in this run."""
+        self._seed: int | None = None
+        self._handed: Collection[int] = ()
+        self._kept: Collection[str] | None = None
+        self._thread = (0, 0)
+
+    def start(
+        self,
+        seed: int,
+        handed: Collection[int],
+        kept: Collection[str] | None,
+        *,
+        is_alone: bool = True,
+    ) -> None:
+        """Begin a run.
+
+        Args:
+            seed: The run's seed.
+            handed: The seeds that quorumlab gives to the model, or that stay as they are for another reason.
+            kept: The lines, such as `land.py:7`, whose seeds are not varied. With None, no seed is.
+            is_alone: Whether no other process of the run would give the same seeds to new generators.
+        """
+        self.n_unseeded = {}
+        self._seed = seed
+        self._handed = handed
+        self._kept = kept
+        self._thread = (os.getpid(), get_ident()) if is_alone else (0, 0)
+
+    def watch(self, module: Any) -> None:
+        """Replace the functions and classes of a module of `WATCHED`."""
+        for member in WATCHED[module.__name__]:
+            original = getattr(module, member, None)
+            if original is None or hasattr(original, "is_watched"):
+                continue
+            name = f"{module.__name__}.{member}"
+            if member == "RandomState":
+                stand_in = self._random_state(original, name)
+            elif isinstance(original, type):
+                stand_in = self._class(original, name)
+            else:
+                stand_in = self.function(original, name)
+            # With these names, pickle finds it.
+            stand_in.__module__ = module.__name__
+            stand_in.__qualname__ = member
+            stand_in.is_watched = True
+            setattr(module, member, stand_in)
+
+    def function(self, original: Any, name: str, position: int = 0) -> Any:
+        """Return a function that calls the original with the chosen seed, which is at this position."""
+
+        @functools.wraps(original)
+        def seeded(*arguments: Any, **keywords: Any) -> Any:
+            key = next((key for key in SEED_KEYWORDS if keywords.get(key) is not None), None)
+            if key is not None:
+                keywords[key] = self.choose(name, keywords[key], keywords.get("spawn_key"))
+            else:
+                given = arguments[position] if arguments[position:] else None
+                chosen = self.choose(name, given, keywords.get("spawn_key"))
+                if chosen is not given:
+                    arguments = (*arguments[:position], chosen, *arguments[position + 1 :])
+                    keywords = {k: v for k, v in keywords.items() if k not in SEED_KEYWORDS}
+            return original(*arguments, **keywords)
+
+        return seeded
+
+    def _class(self, original: Any, name: str) -> Any:
+        """Return a class that makes objects of the original, which is compiled and cannot be changed."""
+        make = self.function(original, name)
+
+        class Maker(recognising(original)):  # type: ignore[misc]
+            def __call__(cls, *arguments: Any, **keywords: Any) -> Any:  # noqa: N805 - of a metaclass
+                create = make if cls is stand_in else super().__call__
+                return create(*arguments, **keywords)
+
+        stand_in = Maker(original.__name__, (original,), {})
+        return stand_in
+
+    def _random_state(self, original: Any, name: str) -> Any:
+        """Return a subclass, because the model may also call the method `seed` of such a generator."""
+
+        def reduced(generator: Any) -> Any:
+            bits = generator._bit_generator  # noqa: SLF001
+            return stand_in, (bits,), generator.get_state(legacy=False)
+
+        members = {
+            "__init__": self.function(original.__init__, name, 1),
+            "seed": self.function(original.seed, name, 1),
+            "__reduce__": reduced,
+            "__slots__": (),
+        }
+        stand_in = recognising(original)(original.__name__, (original,), members)
+        return stand_in
+
+    def choose(self, name: str, given: Any, spawn_key: Any = None) -> Any:
+        """Return the seed for a call of the function `name`, which is under way."""
+        seed = plain_seed(given)
+        if (seed is None and given is not None) or (type(seed) is int and seed in self._handed):
+            return given
+        own, library = self._callers(sys._getframe(2))  # noqa: SLF001
+        if not own:
+            return given
+        if given is None:
+            # Libraries use `random` for the names of files too, which must differ between runs.
+            return self._new_seed(name, own[0]) if not library or "numpy" in name else None
+        if library and name not in OF_GLOBAL_GENERATORS and not was_given(library, own[0], seed):
+            return given
+        lines = [line_of(frame) for frame in own]
+        self.note(name, lines, [seed, list(spawn_key)] if spawn_key else seed)
+        if self._seed is None or self._kept is None or any(line in self._kept for line in lines):
+            return given
+        return varied(seed, self._seed)
+
+    def _new_seed(self, name: str, caller: FrameType) -> Any:
+        """Return the seed of a generator that has none. Forks and threads could not share the count."""
+        if (os.getpid(), get_ident()) != self._thread:
+            return None
+        function = caller.f_code.co_name
+        count = self.n_unseeded[function] = self.n_unseeded.get(function, 0) + 1
+        seed = hashed(f"{self._seed}/{function}/{count}")
+        return [seed >> 32 * n & 2**32 - 1 for n in range(4)] if name in TAKING_32_BITS else seed
+
+    def _callers(self, frame: FrameType | None) -> tuple[list[FrameType], FrameType | None]:
+        """Return the nearest frames of the model's code, and the frame of a library that it has called."""
+        own: list[FrameType] = []
+        library = None
+        while frame is not None and len(own) < MAX_CALLERS:
+            file = frame.f_code.co_filename
+            module = str(frame.f_globals.get("__name__"))
+            if "SeedCalls" in frame.f_globals or module.startswith(
+                ("quorumlab.", "quorumlab_worker")
+            ):
+                if not frame.f_code.co_flags & inspect.CO_VARKEYWORDS:  # it is no mere wrapper
+                    break
+            elif file.startswith("<frozen importlib") and not own:
+                break
+            elif is_of_the_model(module, frame.f_globals.get("__file__") or file, self.package):
+                own.append(frame)
+            elif not own and module != "random":  # `Random(42)` only passes its seed on
+                library = frame
+            frame = frame.f_back
+        return own, library
+
+
+def seed_calls() -> SeedCalls:
+    """Return the `SeedCalls` of this process. The first call begins to watch the module `random`."""
+    if not hasattr(random.Random.seed, "calls"):
+        calls = SeedCalls()
+        method = calls.function(random.Random.seed, "random.Random", 1)
+        method.calls = calls
+        random.Random.seed = method  # type: ignore[method-assign]
+        calls.watch(random)
+    found: SeedCalls = vars(random.Random.seed)["calls"]
+    return found
+
+
+def recognising(original: Any) -> Any:
+    """Return a metaclass whose direct subclass of `original` counts the original's objects as its own."""
+
+    class Recognising(type(original)):  # type: ignore[misc]
+        def __instancecheck__(cls, value: Any) -> bool:
+            return cls.__subclasscheck__(type(value))
+
+        def __subclasscheck__(cls, other: Any) -> bool:
+            return (original if cls.__base__ is original else cls) in other.__mro__
+
+    return Recognising
+
+
+@functools.cache
+def is_of_the_model(module: str, file: str, package: str) -> bool:
+    """Return whether a module is the model's own code, and not that of Python or a library."""
+    if package and f"{module}.".startswith(f"{package}."):
+        return True
+    is_installed = "site-packages" in file or "dist-packages" in file
+    return not is_installed and not file.startswith((os.path.dirname(os.__file__), "<"))  # noqa: PTH120
+
+
+def line_of(frame: FrameType) -> str:
+    """Return the place of a frame, such as `land.py:7`, or `land.ipynb:cell3:2` in a notebook."""
+    file = frame.f_code.co_filename
+    number = frame.f_lineno
+    name = os.path.basename(file)  # noqa: PTH119
+    above = linecache.getlines(file)[:number] if file.endswith(".ipynb") else []
+    for distance, line in enumerate(reversed(above)):
+        if found := CELL_HEADING.fullmatch(line):
+            return f"{name}:cell{found[1]}:{distance}"
+    return f"{name}:{number}"
+
+
+def was_given(frame: FrameType, caller: FrameType, seed: Any) -> bool:
+    """Return whether a library's function has this seed among its arguments, under the name of a seed.
+
+    The seed may also be inside an argument, as with `KMeans(random_state=0).fit(points)`.
+    """
+    code = frame.f_code
+    arguments = inspect.getargvalues(frame)
+    takes_seed = SEED_WORD.search(code.co_name) is not None
+    pending = deque[tuple[bool, Any]]()
+    for name in filter(None, [*arguments.args, arguments.keywords]):
+        pending.append((takes_seed or bool(SEED_WORD.search(name)), arguments.locals.get(name)))
+    # Behind a decorator, the arguments have no names.
+    pending.extend((True, each) for each in arguments.locals.get(arguments.varargs or "", ()))
+    if arguments.keywords and any(map(has_seed_keyword, caller.f_code.co_consts)):
+        # The function may have taken the seed out of its keywords, as SciPy's `rvs` does.
+        pending.extend((True, each) for each in arguments.locals.values())
+    for _ in range(MAX_SEARCHED):
+        if not pending:
+            break
+        is_seed, value = pending.popleft()
+        is_plain = hasattr(type(value), "__index__") and not getattr(value, "ndim", 0)
+        is_plain |= type(value) is type(seed)
+        if is_seed and is_plain and type(value) is not bool and plain_seed(value) == seed:
+            return True
+        pending.extend(named_parts_of(value))
+    return False
+
+
+def has_seed_keyword(constant: Any) -> bool:
+    """Return whether a constant of compiled code lists the keywords of a call, and a seed among them."""
+    names = constant if type(constant) is tuple else ()
+    return any(isinstance(name, str) and SEED_WORD.fullmatch(name) for name in names)
+
+
+def named_parts_of(value: Any) -> Iterator[tuple[bool, Any]]:
+    """Yield the first parts of a container or an object, and whether each has the name of a seed."""
+    if type(value) in (list, tuple):
+        yield from ((False, each) for each in value[:10])
+    elif type(value) is dict or type(value).__dictoffset__:
+        parts = value if type(value) is dict else object.__getattribute__(value, "__dict__")
+        for _, (name, part) in zip(range(MAX_SEARCHED), parts.items()):
+            yield isinstance(name, str) and SEED_WORD.search(name) is not None, part

@@ -1,0 +1,67 @@
+"""The names of factors in sentences. Columns and keys keep the plain names.
+
+A key within a dictionary parameter is shortened to its shortest unambiguous suffix. For example,
+`cfg.arr_rate` becomes `arr_rate`. But `cfg.size` is not shortened if the model has a result `size`
+or a parameter `grid.size`, even a constant one. The name is therefore the same in every slice, and
+a user can type it in `where` or in a figure (`runs/slices.py`).
+
+Other settings keep their sections, since `adversary.share` is more informative than `share`. A
+parameter with a dot in its own name, such as `birth.rate` in R, also keeps its full name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from quorumlab.sim_core.results.categories import category_names
+from quorumlab.sim_core.results.records import RunRecord, metric_names
+from quorumlab.sim_core.runs.point_values import flatten, plain_name, short_names
+from quorumlab.sim_core.runs.slices import PART
+
+OF_FIGURES = ("step", "point", "outcome", PART)
+"""Names that mean something else in a figure."""
+
+
+@dataclass(frozen=True)
+class FactorNames:
+    """The factor names of one experiment."""
+
+    shortened: Mapping[str, str] = field(default_factory=dict)
+    """The short names, by plain name."""
+    of_parts: str = PART
+    """The name of the factor whose values are the parts of the study."""
+
+    def short(self, key: str) -> str:
+        """Return the name in a sentence for a key or a plain name."""
+        name = plain_name(key)
+        return self.shortened.get(name, name)
+
+
+PLAIN_NAMES = FactorNames()
+
+
+def names_of(records: Sequence[RunRecord]) -> FactorNames:
+    """Return the names of the factors of some runs."""
+    examples = list({run.label: run for run in records}.values())
+    if not examples:
+        return PLAIN_NAMES
+    keys = dict.fromkeys(flatten(examples[0].config))
+    top_level_names: set[str] = set()
+    for run in examples:
+        keys |= dict.fromkeys([*run.point, *(run.drawn or ())])
+        top_level_names.update(run.config.get("parameters", ()))
+    parameters = (plain_name(key) for key in keys if key.startswith("parameters."))
+    nested = [name for name in parameters if name not in top_level_names]
+    if not (nested or any(run.origin.parts for run in examples)):
+        return PLAIN_NAMES
+    taken = {
+        *map(plain_name, keys),
+        *top_level_names,
+        *metric_names(records),
+        *category_names(records),
+    }
+    short = short_names([*taken, *OF_FIGURES])
+    return FactorNames(
+        {name: short[name] for name in nested}, f"study.{PART}" if PART in taken else PART
+    )

@@ -1,0 +1,152 @@
+"""An experiment's results, read from the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from quorumlab.sim_core.results.frames import runs_frame, steps_frame, with_settings
+from quorumlab.sim_core.results.intervals import (
+    Interval,
+    point_intervals,
+    shown_metrics,
+)
+from quorumlab.sim_core.results.records import RunRecord, meanings_of, records_where
+from quorumlab.sim_core.results.run_warnings import run_doubts
+from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.results.stored_runs import Execution, run_records
+from quorumlab.sim_core.results.units import Units
+from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.settings.metrics.meanings import Definition
+from quorumlab.sim_core.text.doubts import Doubt
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from quorumlab.sim_core.ledger.store import Ledger
+
+
+class ExperimentResults:
+    """All results of an experiment. Not a dataclass, because Prefect would copy its fields."""
+
+    def __init__(
+        self,
+        records: list[RunRecord],
+        point_descriptions: list[dict[str, Any]],
+        ledger: Ledger,
+        points: list[dict[str, Interval]] | None = None,
+    ) -> None:
+        """Create the results of an experiment.
+
+        Args:
+            records: The runs.
+            point_descriptions: The label and values of each point.
+            ledger: The ledger, from which steps are read on demand.
+            points: The intervals of each point, if already known. By default, they are computed.
+        """
+        self.records = records
+        self.point_descriptions = point_descriptions
+        self._ledger = ledger
+        self.points = points or point_intervals(records, self.labels)
+        self.meanings = meanings_of(records)
+
+    def with_outcomes(self) -> ExperimentResults:
+        """Return the results for an answer, in which each metric has the outcomes that suit it."""
+        records = with_stored_outcomes(self._ledger, self.records)
+        added = point_intervals(records, self.labels, meanings_of(records).added)
+        points = [
+            intervals | added_intervals
+            for intervals, added_intervals in zip(self.points, added, strict=True)
+        ]
+        return ExperimentResults(records, self.point_descriptions, self._ledger, points)
+
+    def within(self, where: Where) -> ExperimentResults:
+        """Return the results of the points in a slice, with the points renumbered.
+
+        Raises:
+            ConfigurationError: A factor or a value is unknown, or the slice is empty.
+        """
+        if not where:
+            return self
+        runs = records_where(self.records, where)
+        kept = sorted({run.point_index for run in runs})
+        new_indices = {old: new for new, old in enumerate(kept)}
+        return ExperimentResults(
+            [replace(run, point_index=new_indices[run.point_index]) for run in runs],
+            [self.point_descriptions[index] for index in kept],
+            self._ledger,
+            [self.points[index] for index in kept],
+        )
+
+    @cached_property
+    def main_metrics(self) -> list[str]:
+        """The metrics that tables show by default."""
+        return shown_metrics(self.points, self.meanings)
+
+    @cached_property
+    def runs(self) -> pd.DataFrame:
+        """A row for each run; see `runs_frame`."""
+        return runs_frame(self.records)
+
+    @cached_property
+    def steps(self) -> pd.DataFrame:
+        """Per-step metrics of all runs, loaded on first access; see `steps_frame`."""
+        return with_settings(steps_frame(self._ledger, self.records), self.records)
+
+    @cached_property
+    def doubts(self) -> list[Doubt]:
+        """The warnings that the runs raise about the results."""
+        return run_doubts(self.records)
+
+    @cached_property
+    def warnings(self) -> list[str]:
+        """The messages of `doubts`."""
+        return list(map(str, self.doubts))
+
+    @property
+    def labels(self) -> list[str]:
+        """Labels of the points."""
+        return [point["label"] for point in self.point_descriptions]
+
+
+def collect_results(
+    ledger: Ledger,
+    name: str,
+    executions: Mapping[str, Execution] | None = None,
+    *,
+    metrics: Sequence[str] = (),
+    units: Units | None = None,
+    with_series: bool = True,
+    outcomes: Mapping[str, Definition] | None = None,
+) -> ExperimentResults:
+    """Return an experiment's results so far, with the expressions among `metrics`.
+
+    To compare experiments, read each one with their `shared_units` and the same named `outcomes`.
+
+    Args:
+        ledger: The ledger that holds the experiment.
+        name: The name of the experiment.
+        executions: The work that the current command did on each run, by run key.
+        metrics: Names of metrics. The expressions among them are evaluated.
+        units: The units to convert to. By default, they are chosen from this experiment's runs.
+        with_series: Whether to read the `courses`, which only verdicts need.
+        outcomes: Named outcomes that replace those in the experiment's settings.
+    """
+    experiment = ledger.experiment(name)
+    assert experiment is not None
+    points = experiment.points
+    labels, values = ([point[key] for point in points] for key in ("label", "values"))
+    records = run_records(
+        ledger,
+        name,
+        labels,
+        values,
+        executions,
+        metrics,
+        units,
+        with_series=with_series,
+        outcomes=outcomes,
+    )
+    return ExperimentResults(records, points, ledger)

@@ -1,0 +1,443 @@
+"""Read the runs of an experiment from the ledger, with all their metrics.
+
+The ledger holds only the values that the model has reported, and each run's use of time and memory.
+`run_records` derives everything else on each read, so a user can ask about `max(ill)` without
+running anything again. It converts the metrics to common units, evaluates the named outcomes and
+expressions, reads the courses of some runs, and adds `cost`. Thresholds on the cost come last,
+because they depend on the cost.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import chain
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubt
+from quorumlab.sim_core.ledger.earlier.releases import EARLIER_RELEASE, is_before_0_8
+from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_interface.lengths import stored_steps
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed, is_factor
+from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.results.courses import Course
+from quorumlab.sim_core.results.measurements import resources_behind
+from quorumlab.sim_core.results.metric_columns import MetricColumns, as_dict
+from quorumlab.sim_core.results.named_outcomes import with_named_outcomes
+from quorumlab.sim_core.results.records import PointOrigin, RunRecord
+from quorumlab.sim_core.results.run_formulas import arithmetic_in
+from quorumlab.sim_core.results.series import with_courses, with_expressions
+from quorumlab.sim_core.results.state_counts import with_all_states
+from quorumlab.sim_core.results.units import UNITS, Scales, Units, common_units, converted
+from quorumlab.sim_core.runs.designs import shared_seed_doubt
+from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
+from quorumlab.sim_core.settings.design import ComparisonConfig
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.metric_settings import named_metrics
+from quorumlab.sim_core.settings.metrics.arithmetic import parse_formula
+from quorumlab.sim_core.settings.metrics.expressions import LENGTH, parse_threshold
+from quorumlab.sim_core.settings.metrics.meanings import (
+    Definition,
+    Meanings,
+    Metric,
+    directed,
+    from_json,
+)
+from quorumlab.sim_core.settings.metrics.names import COST, PREFIX, RESOURCES, under_own_names
+from quorumlab.sim_core.settings.outcomes import SECTION as OUTCOMES
+from quorumlab.sim_core.settings.outcomes import definitions_in
+from quorumlab.sim_core.settings.titles import SECTION as TITLES
+from quorumlab.sim_core.text.doubts import Doubt
+
+ROWS_AT_ONCE = 1_000
+INFINITIES = frozenset({math.inf, -math.inf})
+NO_COURSES: Mapping[str, Course] = {}
+
+
+@dataclass(frozen=True)
+class Execution:
+    """Work that the current command did on a run. Reused runs have none."""
+
+    resumed_from_step: int = 0
+    steps_executed: int = 0
+    """Steps since the run last started or resumed."""
+    steps_shared: int = 0
+    """Steps reused from another run's prefix."""
+    is_over: bool = False
+
+    def advanced(self, steps: int, *, is_over: bool, shared: bool = False) -> Execution:
+        """Return a copy updated for one more segment."""
+        if shared:
+            return replace(self, steps_shared=self.steps_shared + steps, is_over=is_over)
+        return replace(self, steps_executed=self.steps_executed + steps, is_over=is_over)
+
+
+REUSED = Execution()
+
+
+def run_records(
+    ledger: Ledger,
+    name: str,
+    labels: Sequence[str],
+    values: Sequence[Mapping[str, Any]],
+    executions: Mapping[str, Execution] | None = None,
+    metrics: Sequence[str] = (),
+    units: Units | None = None,
+    *,
+    with_series: bool = True,
+    replicates: range | None = None,
+    rows: Sequence[RunRow] | None = None,
+    outcomes: Mapping[str, Definition] | None = None,
+) -> list[RunRecord]:
+    """Return the runs of an experiment in order of point and replicate.
+
+    The runs have the expressions that the experiment's settings name, the expressions among
+    `metrics`, and `length` if a run stopped early. Each metric has the same unit in all runs.
+
+    Args:
+        ledger: The ledger that holds the experiment.
+        name: The name of the experiment.
+        labels: The label of each point.
+        values: The swept values of each point.
+        executions: The work that the current command did on each run, by run key.
+        metrics: Names of metrics. The expressions among them are evaluated.
+        units: The units from `shared_units`. By default, they are chosen from these runs.
+        with_series: Whether to read the `courses`, which only verdicts need.
+        replicates: If given, only these replicates are read. It is ignored if `rows` is given.
+        rows: If given, only these runs are returned.
+        outcomes: Named outcomes that replace those in the experiment's settings, so that
+            experiments can be compared on the same outcomes.
+    """
+    experiment = ledger.experiment(name)
+    rows = ledger.runs_of(name, replicates=replicates) if rows is None else list(rows)
+    if experiment is None or not rows:
+        return []
+    comparison = validated(ComparisonConfig, experiment.config.get("comparison", {}))
+    weights = comparison.cost
+    settings = named_metrics(experiment.config)
+    parts = settings.pop("comparison.cost")
+    has_stopped = any(row.details.get(LENGTH, row.horizon) < row.horizon for row in rows)
+    named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
+    priced = tuple(metric for metric, price in weights.items() if price)
+    declared = _declared(experiment, rows[0])
+    units = units or common_units(rows, declared)
+    shown = under_own_names(units.shown, taken=())
+    defined = definitions_in(_own_section(experiment, OUTCOMES)) if outcomes is None else outcomes
+    section = experiment.config.get("metrics")  # the built-in model has other settings there
+    meanings = Meanings(
+        declared,
+        named,
+        has_cost=bool(weights),
+        cost_parts=priced,
+        units=shown,
+        defined=defined,
+        is_described_by_user=isinstance(section, Mapping) and section.keys() >= declared.keys(),
+        titles=_own_section(experiment, TITLES),
+        reports_length=any(LENGTH in (row.summary or ()) for row in rows),
+    )
+    doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
+    maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)
+    records: list[RunRecord] = []
+    rows.reverse()
+    while rows:  # release the rows in parts, to free memory for the records
+        part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
+        counts = ledger.row_counts({row.id: row.timed_steps for row in part})
+        records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
+    records = with_all_states(records)
+    # A cost may have outcomes as its parts, and later outcomes may use the cost.
+    n_early = _n_before_cost(defined) if weights else len(defined)
+    early = dict(list(defined.items())[:n_early])
+    late = dict(list(defined.items())[n_early:])
+    records = with_named_outcomes(ledger, records, early)
+    after_cost = {COST, *late} if weights else set()
+    on_cost = [metric for metric in named if after_cost & _names_used_by(metric)]
+    records = with_expressions(
+        ledger,
+        records,
+        [metric for metric in (*named, *parts) if metric not in (COST, *late, *on_cost)],
+    )
+    if with_series:
+        records = with_courses(ledger, records)
+    if weights:
+        _add_costs(records, weights)
+        records = with_named_outcomes(ledger, records, late)
+        records = with_expressions(ledger, records, on_cost)
+    return _with_infinities(records)
+
+
+def _own_section(experiment: Experiment, key: str) -> dict[str, Any]:
+    """Return a section of the settings, unless a plug-in has a setting of that name."""
+    section = experiment.config.get(key)
+    if not section or key in stored_model(experiment.config["model"]).settings.model_fields:
+        return {}
+    return dict(section)
+
+
+def _n_before_cost(outcomes: Mapping[str, Definition]) -> int:
+    """Return the number of outcomes before the first one that is named `cost` or uses the cost."""
+    for index, (name, definition) in enumerate(outcomes.items()):
+        operands = parse_formula(definition.formula).operands
+        if COST in {name, *operands}.union(*map(_names_used_by, operands)):
+            return index
+    return len(outcomes)
+
+
+def _names_used_by(text: str) -> set[str]:
+    """Return the names from which a threshold or a formula is computed.
+
+    >>> sorted(_names_used_by("cost / ill")), _names_used_by("cost>5"), _names_used_by("cost")
+    (['cost', 'ill'], {'cost'}, set())
+    """
+    threshold = parse_threshold(text)
+    formula = arithmetic_in(text)
+    parts = [threshold.metric] if threshold else formula.operands if formula else []
+    return set(parts).union(*map(_names_used_by, parts))
+
+
+class _RecordMaker:
+    """Creates the records of an experiment, so that they share their common data in memory."""
+
+    def __init__(
+        self,
+        experiment: Experiment,
+        labels: Sequence[str],
+        values: Sequence[Mapping[str, Any]],
+        executions: Mapping[str, Execution],
+        units: Units,
+        meanings: Meanings,
+        comparison: ComparisonConfig,
+    ) -> None:
+        self._experiment = experiment
+        self._labels = labels
+        self._values = values
+        self._executions = executions
+        self._units = units
+        self._meanings = meanings
+        self._is_deterministic = comparison.deterministic
+        config = experiment.config
+        model = stored_model(experiment.config["model"])
+        self._provenance = Provenance.of(model)
+        self._seeded = SingleSeed.of(model)
+        self._seeds_per_draw = config.get("uncertainty", {}).get("seeds", 1)
+        self._has_given_seeds = bool(config.get("experiment", {}).get("seeds"))
+        self._columns = MetricColumns()
+        self._points: dict[int, _OfPoint] = {}
+        self._scales: dict[tuple[Any, ...], Scales] = {}
+        self._timers: dict[tuple[float | None, ...], tuple[float | None, ...]] = {}
+
+    def _of_point(self, row: RunRow) -> _OfPoint:
+        if row.point not in self._points:
+            self._points[row.point] = _OfPoint(
+                dict(self._values[row.point]),
+                _settings_of(self._experiment, row.point),
+                {key: part for key, part in row.config.items() if key != DRAWN},
+                _origin_of(self._experiment, row.point),
+            )
+        return self._points[row.point]
+
+    def record(self, row: RunRow, ledger_rows: int) -> RunRecord:
+        """Return the record of a run that has `ledger_rows` rows in the ledger."""
+        executed = self._executions.get(row.run_key, REUSED)
+        point = self._of_point(row)
+        drawn = row.config.get(DRAWN)
+        scales = self._units.scales(row)
+        timed_by = row.first_timed_by, row.timed_by
+        return RunRecord(
+            run_id=row.run_key,
+            number=row.id,
+            point_index=row.point,
+            label=self._labels[row.point],
+            point=point.values,
+            state=row.state.value if isinstance(row.state, State) else row.state,
+            steps=stored_steps(row.steps_done, row.details),
+            steps_executed=executed.steps_executed,
+            steps_shared=executed.steps_shared,
+            resumed_from_step=executed.resumed_from_step,
+            ledger_head=row.ledger_head,
+            ledger_rows=ledger_rows,
+            metrics=self._columns.add(_metrics(row, scales, has_cost=self._meanings.has_cost)),
+            claimed_at=row.claimed_at or 0.0,
+            replicate=row.replicate,
+            seed=row.seed,
+            horizon=row.horizon,
+            wall_seconds=row.wall_seconds,
+            config=point.without_draw if drawn else row.config,
+            mlflow_run_id=row.mlflow_run_id,
+            published=row.published,
+            error=row.error,
+            details=self._provenance.details_for(point.settings, row.details),
+            meanings=self._meanings,
+            further_steps=row.timed_steps - row.steps_done,
+            scales=self._scales.setdefault(tuple(scales.items()), scales),
+            courses=NO_COURSES,
+            draw=row.replicate // self._seeds_per_draw if drawn else None,
+            drawn=drawn,
+            attempt=row.attempt,
+            timed_by=self._timers.setdefault(timed_by, timed_by),
+            model_seed=self._seeded.received_seed(point.settings, row.seed, row.replicate),
+            seed_is_given=self._has_given_seeds,
+            is_deterministic=self._is_deterministic,
+            origin=point.origin,
+        )
+
+
+class _OfPoint(NamedTuple):
+    """The data that the runs of a point share."""
+
+    values: dict[str, Any]
+    settings: dict[str, Any]
+    """All settings of the experiment, with this point's values."""
+    without_draw: dict[str, Any]
+    """The configuration of the point's runs, without the drawn values."""
+    origin: PointOrigin
+
+
+def _origin_of(experiment: Experiment, point: int) -> PointOrigin:
+    stored = experiment.points[point] if point < len(experiment.points) else {}
+    return PointOrigin(tuple(stored.get("parts", ())), tuple(map(tuple, stored.get("derived", ()))))
+
+
+def _settings_of(experiment: Experiment, point: int) -> dict[str, Any]:
+    if point >= len(experiment.points):
+        return experiment.config
+    point_settings: dict[str, Any] = experiment.points[point].get("settings", {})
+    return experiment.config | point_settings
+
+
+def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
+    """Return the units in which experiments are compared. Those of the first one are preferred."""
+    first = ledger.experiment(names[0])
+    rows = list[RunRow]()
+    if any(has_run(ledger, name, may_have_detail(UNITS)) for name in names):
+        rows = [row for name in names for row in ledger.runs_of(name)]
+    return common_units(rows, _declared(first, rows[0]) if first and rows else {})
+
+
+def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Doubt]:
+    """Yield the warnings about a whole experiment, and those stored with its uncertain inputs."""
+    name = experiment.name
+    config = experiment.config
+    n_open = sum(row.state not in ENDED for row in rows)
+    if n_open and experiment.state == State.INTERRUPTED:
+        text = f"{name} lacks the result of {n_open:,} of its runs; to get them: quorumlab resume {name}"
+        yield Doubt("unfinished", text, (name,))
+    model = Provenance.of(stored_model(config["model"]))
+    yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
+    if not model.is_current(config) and is_before_0_8(experiment.environment):
+        yield EARLIER_RELEASE
+    seeded = SingleSeed.of(stored_model(config["model"]))
+    yield from seeded.shared_seed_doubts(seeds_of_points(experiment, rows))
+    shared = shared_seed_doubt(config)
+    details = (model.details_for(_settings_of(experiment, row.point), row.details) for row in rows)
+    is_exact = all(row.details.get("draws_nothing") for row in rows)
+    if shared and not (is_exact or any(each.get("uses_no_randomness") for each in details)):
+        yield shared
+    yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
+
+
+def seeds_of_points(experiment: Experiment, rows: Sequence[RunRow]) -> list[PointSeeds]:
+    """Return the points with their replicates, or an empty list if no seed can be shared."""
+    has_seeds = experiment.config.get("fixed_seeds") or any("own_seeds" in r.details for r in rows)
+    if not (has_seeds or any(row.replicate for row in rows)):
+        return []
+    rows_by_point: dict[int, list[RunRow]] = {}
+    for row in rows:
+        rows_by_point.setdefault(row.point, []).append(row)
+    return [
+        PointSeeds(
+            _settings_of(experiment, point),
+            len(point_rows),
+            partial(_is_factor, experiment.config, point_rows),
+            [row.details for row in point_rows if row.has_result],
+        )
+        for point, point_rows in rows_by_point.items()
+    ]
+
+
+def _is_factor(config: Mapping[str, Any], rows: Sequence[RunRow], key: str) -> bool:
+    return is_factor(config, key) or _is_drawn(rows, key)
+
+
+def _is_drawn(rows: Sequence[RunRow], key: str) -> bool:
+    """Return whether the runs of a point differ in a setting."""
+    first = stored_setting(rows[0].config, key)
+    return DRAWN in rows[0].config and any(stored_setting(row.config, key) != first for row in rows)
+
+
+def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return runs with a warning for each infinite metric."""
+    counts = Counter(chain.from_iterable(map(_infinite_metrics, records)))
+    if not counts:
+        return list(records)
+    n_runs = sum(bool(record.metrics) for record in records)
+    warnings = {
+        metric: Doubt(
+            "infinite",
+            f"{metric} is infinite in {count:,} of {n_runs:,} runs, and so is the mean of each point with such a run",
+            (metric,),
+        )
+        for metric, count in counts.items()
+    }
+    return [
+        run.with_warnings([warnings[metric] for metric in _infinite_metrics(run)])
+        for run in records
+    ]
+
+
+def _infinite_metrics(record: RunRecord) -> list[str]:
+    return [name for name, value in as_dict(record.metrics).items() if value in INFINITIES]
+
+
+def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
+    """Return the stored descriptions of metrics. Older experiments get those of their model."""
+    if experiment.metrics is None:
+        return stored_model(str(run.config.get("model"))).metrics
+    return from_json(experiment.metrics)
+
+
+def _add_costs(records: list[RunRecord], weights: Mapping[str, float]) -> None:
+    """Add the weighted sum of metrics to each run, in place. It is undefined if any term is."""
+    columns = MetricColumns()
+    resources = {name for name in weights if name != COST and resources_behind(records[:1], name)}
+    for index, record in enumerate(records):
+        if not record.metrics:
+            continue
+        cost = 0.0
+        measured = 0.0
+        for name, price in weights.items():
+            value = record.metrics.get(PREFIX + COST if name == COST else name)
+            if price:
+                cost += price * (math.nan if value is None else value)
+            if value and name in resources:
+                measured += price * value
+        metrics = columns.add({**record.metrics, COST: None if math.isnan(cost) else cost})
+        records[index] = replace(record, metrics=metrics, cost_of_resources=measured)
+
+
+def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
+    """Return a run's metrics, or an empty dict if it has not finished."""
+    if not row.has_result:
+        return {}
+    seconds = row.wall_seconds
+    metrics = row.metrics
+    for name, factor in scales.items():
+        value = metrics.get(name)
+        if value is not None:
+            metrics[name] = None if factor is None else converted(value, factor)
+    return {
+        **under_own_names(metrics, (*RESOURCES, COST) if has_cost else RESOURCES),
+        "steps_per_minute": stored_steps(row.timed_steps, row.details) * 60 / seconds
+        if seconds
+        else None,
+        "peak_rss_mb": row.peak_rss_mb,
+        "cpu_seconds": row.cpu_seconds,
+        "wall_seconds": seconds,
+    }

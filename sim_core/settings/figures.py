@@ -1,0 +1,145 @@
+"""The description of a chart, and the setting `figures`, in which a study names its charts.
+
+    figures:
+      delivery: {x: churn, y: delivered, color: rule}
+      spread: {x: step, y: informed, color: rule, where: {churn: 0.1}}
+      nodes: figures.py:nodes
+
+`Results.figure`, `Results.plot` and `quorumlab plot` take the same fields. This module checks what can be
+checked without points. `figures/tables` computes the table of a description, and
+`tasks/report/figure_functions.py` calls a figure that is a function.
+"""
+
+from __future__ import annotations
+
+import re
+from operator import not_
+from typing import Annotated, Any, Literal
+
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+from pydantic.json_schema import SkipJsonSchema
+
+from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.settings.titles import Titles
+
+SECTION = "figures"
+STEP = "step"
+MAX_FIGURES = 50
+SETTINGS_FILE = "matplotlibrc"
+"""The file in a project that sets the size and fonts of its figures."""
+FUNCTION = re.compile(r"(?P<file>.+\.py):(?P<name>[^\W\d]\w*)")
+
+
+def _as_names(given: Any) -> Any:
+    if given is None:
+        return ()
+    names = given if isinstance(given, list | tuple) else [given]
+    return [str(name) if type(name) in (int, float) else name for name in names]
+
+
+def _as_axes(given: Any) -> Any:
+    return ("x", "y") if given == "both" else _as_names(given)
+
+
+Names = Annotated[tuple[Annotated[str, Field(min_length=1)], ...], BeforeValidator(_as_names)]
+
+
+class Figure(Frozen):
+    """What a chart shows. The field names follow seaborn and Altair."""
+
+    x: str | None = None
+    """A factor, `step`, a model's own clock, or an outcome. The default is the strongest factor that has no other role."""
+    y: Names = Field((), max_length=12)
+    """An outcome, an expression, a series or a formula, or a list of them. The default is the first outcome."""
+    color: Names = Field((), max_length=3)
+    """The factors that give each curve its colour, or `part`. In a heat map, the factor of the rows."""
+    facet: Names = Field((), max_length=2)
+    """The factor that splits the chart into panels, or two factors for columns and rows.
+    `outcome` makes a panel for each `y`."""
+    where: dict[str, Any] = Field({}, max_length=50)
+    """The values of the points to draw, as in {loss: 0.5}."""
+    relative_to: dict[str, Any] = Field({}, max_length=50)
+    """The values of the control. Each point's mean is divided by the mean of its control."""
+    kind: Literal["line", "heatmap", "box", "ecdf", "shares", "bar", "runs"] | None = None
+    """The kind of chart. By default, quorumlab chooses it from the other fields."""
+    log: Annotated[tuple[Literal["x", "y"], ...], BeforeValidator(_as_axes)] = ()
+    """The logarithmic axes: `x`, `y` or `both`. By default, axes are logarithmic if their values need it."""
+    estimator: Literal["mean", "median", "sd", "rms"] | None = Field(None, exclude_if=not_)
+    """What is computed over the runs of a point. The default is the mean."""
+    errorbar: Literal["ci", "sd", "range", "none"] | None = Field(None, exclude_if=not_)
+    """What bands and error bars show: the estimate's 95 % interval, one standard deviation of the runs to
+    each side, or their range. The default is `ci`, unless the intervals would hide the curves."""
+    titles: Titles = Field({}, exclude_if=not_)
+    """Titles for this figure alone. The keys `x`, `y` and `color` name its axes and its legend."""
+
+    @model_validator(mode="after")
+    def _check_kind(self) -> Figure:
+        if self.x == STEP and self.kind in ("heatmap", "box", "ecdf", "bar"):
+            raise ValueError(
+                f"x: step cannot be drawn as {self.kind}. Use kind: line, runs or shares"
+            )
+        if self.kind == "ecdf" and self.x is not None:
+            raise ValueError(
+                "an ecdf has the values of y on its horizontal axis, so x cannot be set. Give "
+                "that factor as color instead"
+            )
+        if self.kind == "shares" and (self.color or self.relative_to or self.log):
+            raise ValueError(
+                "kind: shares does not support color, relative_to or log. To show another factor, "
+                "use facet"
+            )
+        if self.kind in ("heatmap", "box") and len(self.y) > 1 and "outcome" not in self.facet:
+            raise ValueError(
+                f"kind: {self.kind} draws one y. To draw each y in its own panel, add facet: "
+                "outcome"
+            )
+        return self
+
+    @model_validator(mode="after")
+    def _check_estimate(self) -> Figure:
+        has_errorbar = self.errorbar not in (None, "none")
+        if self.kind in ("box", "ecdf", "shares") and (self.estimator or has_errorbar):
+            raise ValueError(
+                f"kind: {self.kind} has no estimator and no errorbar. Leave them out, or use kind: "
+                "line or bar"
+            )
+        if self.kind == "heatmap" and has_errorbar:
+            raise ValueError(
+                "a heat map has no room for an errorbar. To map the spread, use estimator: sd"
+            )
+        if self.estimator in ("sd", "rms") and self.errorbar in ("sd", "range"):
+            raise ValueError(
+                f"errorbar: {self.errorbar} shows the values of single runs, which do not belong on "
+                f"the axis of estimator: {self.estimator}. Use errorbar: ci or none"
+            )
+        if self.estimator in ("sd", "rms") and self.kind == "runs":
+            raise ValueError(
+                f"kind: runs shows the values of single runs, which do not belong on the axis of "
+                f"estimator: {self.estimator}. Use estimator: mean or median, or another kind"
+            )
+        return self
+
+
+def _described_or_function(given: Any) -> Any:
+    """Validate a description here, so that its errors do not speak of the other type too."""
+    if not isinstance(given, str):
+        return Figure.model_validate(given)
+    if FUNCTION.fullmatch(given) is None:
+        raise ValueError(
+            "expected fields such as {x: rate, y: wait}, or a function such as figures.py:waits"
+        )
+    return given
+
+
+def _with_plain_names(figures: dict[str, Any]) -> dict[str, Any]:
+    if not all(name.strip() and name.isprintable() for name in figures):
+        raise ValueError("the name of a figure must be one line of text")
+    return figures
+
+
+# A form does not offer functions, and `flows/config/registered.py` refuses them.
+Figures = Annotated[
+    dict[str, Annotated[Figure | SkipJsonSchema[str], BeforeValidator(_described_or_function)]],
+    Field(max_length=MAX_FIGURES),
+    AfterValidator(_with_plain_names),
+]

@@ -1,0 +1,15 @@
+"""Metrics of any model: their names, their meanings, and expressions over their series.
+
+A *series* has a value for each step of a run, and a *metric* is one number for each run. Models
+choose their own names, and users ask about them in settings and in `--metric`. This package says
+what such a text means. It reads no runs, so that both settings and analyses can use it.
+
+- `names`: what happens if a model uses a name that quorumlab uses too.
+- `expressions`: how a text such as `max(ill)` or `mean(ill[200:])>5` is parsed and evaluated.
+- `meanings`: a metric's direction, unit and wording, and which metrics tables show by default.
+- `outcomes`: the type of a number that an answer is about. `results/outcomes.py` chooses them.
+
+For example, `--metric 'max(ill):lower'` is first split into a name and a direction
+(`meanings.directed`). If the model reports no metric of that name, `expressions.parse_expression`
+finds the function `max` of the series `ill`. The result has the unit of `ill` (`Meanings.of`).
+"""

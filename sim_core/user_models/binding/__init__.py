@@ -1,0 +1,14 @@
+"""Guess how a user's model is to be run. The result is its binding (see `settings/binding.py`).
+
+The guesses rest on the model's *description*, which its process makes without running it, and where
+that is not enough on one *trial* of a few steps. A setting of the user's always wins over a guess.
+
+- `detect.py` decides the kind of model, the number of steps, what ends a run, and when it is read.
+- `seeds.py` decides which parameters take a seed.
+- `objects.py` finds the seeds inside the objects that a Python call passes.
+- `states.py` decides whether agents are counted in each state.
+- `trials/` has the short runs that these decisions and the checks before an experiment need.
+
+For `def shop(tills=2, seed=None)`, the description is enough: the model is called once for each run, and
+`seed` gets the run's seed. A Mesa model needs a trial, which shows when it collects its values.
+"""

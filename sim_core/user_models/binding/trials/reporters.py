@@ -1,0 +1,157 @@
+"""Try the reporters before the runs, and check during the experiment that they only read.
+
+*Before the runs*, `expect_working` starts a short run with the reporters. It refuses a file that does
+not load, an exception in a reporter, and a name that the model reports too. A model that runs in one
+call cannot be shortened, so the trial is given up after `TRIAL_SECONDS`. The runs then fail with the
+same message if there is a fault.
+
+The trial of a model with steps also checks that the reporters only read: `effects_of_reporters` takes
+the steps once with the reporters and once without. *During the experiment*, it does the same with the
+whole run that the check of the seed has chosen, and fails that run. `model_process/trials/reporters.py`
+says what is compared. The check of the seed cannot notice such an effect, because its script calls the
+reporters too. For example, with
+
+    def sampled_wealth(model):
+        return model.random.choice(model.people).wealth
+
+the two repeats end with different generators. The run is then repeated with each reporter alone, and
+the error names `sampled_wealth`.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, RunTimeout
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.model_process.messages import Request, Response
+from quorumlab.sim_core.model_process.protocol import REPORTERS_KEY, Values
+from quorumlab.sim_core.system.log import BothLoggers
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.early_warnings import note_early
+from quorumlab.sim_core.user_models.binding.trials.first_steps import QUIET_SECONDS
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.request import binding_of, prepared_request
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.settings.intervention import STEP
+
+LOG = BothLoggers("quorumlab.experiment")
+TRIAL_STEPS = 3
+TRIAL_SECONDS = 10.0
+READ_ONLY = (
+    "Make it read-only: use sorted(items) for items.sort(), and a generator of its own such as "
+    "random.Random(0)"
+)
+
+
+def expect_working(settings: ExternalSettings, loaded: LoadedModel) -> None:
+    """Check that the reporters can be loaded and called. One trial serves all points that change the same names.
+
+    Raises:
+        ConfigurationError: with the file and line of the fault.
+    """
+    if settings.collect.reporters is None:
+        return
+    changed = sorted(settings.intervention) if settings.intervention.get(STEP) is not None else []
+    key = repr([REPORTERS_KEY, settings.program, settings.frozen, settings.collect, changed])
+    objection = current_planning_cache().once(key, partial(_objection, settings, loaded))
+    if objection is not None:
+        raise ConfigurationError(objection.removeprefix(f"{REPORTERS_KEY}: "), key=REPORTERS_KEY)
+
+
+def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
+    # Imported here, because workers need no database.
+    from quorumlab.sim_core.user_models.reuse.code_hash import has_tried_reporters
+
+    if not settings.intervention and has_tried_reporters(loaded.checkout.version, settings):
+        return None
+    try:
+        short_run(settings, loaded, "the reporters")
+        if settings.check_seed and binding_of(settings).is_stepwise:
+            request, poll = _trial(settings, loaded, "the reporters")
+            effects_of_reporters(request, lambda asked: [loaded.answer(asked, poll)])
+    except ModelFailed as error:
+        if str(error).startswith(REPORTERS_KEY):
+            return loaded.explained(error)
+        LOG.info("the reporters are not checked ahead: %s", error)  # the runs say why they fail
+    return None
+
+
+def short_run(settings: ExternalSettings, loaded: LoadedModel, checked: str) -> list[str]:
+    """Return the names of the metrics after a few steps. `checked` says what the run is for.
+
+    Raises:
+        ModelFailed: the model or a reporter has failed, or they take too long.
+    """
+    request, poll = _trial(settings, loaded, checked)
+    return list(loaded.answer(request, poll)["found"])
+
+
+def _trial(
+    settings: ExternalSettings, loaded: LoadedModel, checked: str
+) -> tuple[Request, Callable[[], None]]:
+    """Return the request for a few steps, and a function that gives up if they take too long."""
+    request = prepared_request(settings, Replicate(1, 0), loaded)
+    if binding_of(settings).is_stepwise:
+        request["steps"] = min(request["steps"], TRIAL_STEPS)
+    request |= {"task": "short_run", "is_protected": True}
+    began = time.monotonic()
+    has_told = False
+
+    def poll() -> None:
+        nonlocal has_told
+        seconds = time.monotonic() - began
+        if seconds > TRIAL_SECONDS + loaded.start_seconds:
+            raise ModelFailed("the model takes too long")
+        if not has_told and seconds > QUIET_SECONDS:
+            has_told = True
+            what = f"starting {name_of(settings.program)} once, to check {checked}"
+            note_early(what)
+
+    return request, poll
+
+
+def effects_of_reporters(
+    request: Request, ask: Callable[[Request], Iterable[Response]]
+) -> list[Doubt]:
+    """Check that the reporters only read in the run of a request. Return a warning if that is not known.
+
+    Raises:
+        ModelFailed: a reporter draws the model's random numbers, or changes it.
+    """
+
+    def state_with(names: Sequence[str]) -> Values:
+        (response,) = ask(request | {"task": "reporters", "called": names})
+        return response["found"]
+
+    try:
+        without = state_with([])
+        if state_with(without["names"]) == without:
+            return []
+        if state_with([]) != without:
+            return [_unchecked("two runs without them differ too")]
+    except (ModelFailed, RunTimeout) as error:
+        return [_unchecked("a repeat failed: " + error.problem.partition("\n")[0])]
+
+    def has_effect_alone(name: str) -> bool:
+        try:
+            return state_with([name]) != without
+        except (ModelFailed, RunTimeout) as error:  # it may need another reporter
+            LOG.info("the reporter %s cannot be tried alone: %s", name, error)
+            return False
+
+    names = without["names"]
+    culprits = names if len(names) == 1 else list(filter(has_effect_alone, names))
+    which = " and ".join(culprits) or " or ".join(names)
+    raise ModelFailed(
+        f"{REPORTERS_KEY}: calling {which} draws random numbers or changes the model, so the "
+        f"results would not be the model's own. {READ_ONLY}"
+    )
+
+
+def _unchecked(reason: str) -> Doubt:
+    text = "Whether the reporters change the model could not be checked, because {subjects}"
+    return Doubt("reporters-unchecked", text, (reason,))

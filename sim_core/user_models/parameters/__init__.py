@@ -1,0 +1,6 @@
+"""The parameters and seeds that a user's model is given.
+
+`signatures.py` collects what the model takes. `given.py` checks the user's values against that, and
+adds the defaults. `checks.py` refuses values that the model would accept to no effect.
+`shared_seeds.py` finds a seed that all replicates would share, and `fixed_seeds.py` varies or keeps it.
+"""

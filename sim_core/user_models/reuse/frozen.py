@@ -1,0 +1,310 @@
+"""Freeze the project of a user's model before its runs are planned, and check it before they resume.
+
+`todays_version` takes the driver from a `program` such as `model.py:Fishery` to the version that all points
+of the experiment will run:
+
+1. It finds the project's folder, and what the model's code imports or names (`versions/mentions.py`).
+2. It reads the files into a *draft* of the version (`versions/freeze.py`).
+3. It imports the model in a private copy of that draft. Only the import shows which libraries the model
+   has, and it may have them in another Python than quorumlab's.
+4. With files and libraries, `code_hash.py` chooses the code hash. The version is then complete.
+5. It leaves the model's process in `pool.py`, so that the trial of the model needs no second import.
+
+So far the version is only in memory, and a dry run or a refused command stores nothing. `save_versions`
+writes it to the workspace.
+
+A stored experiment runs its stored version, whatever has happened to the project. But a version has no
+content for large, ignored or outside files. `expect_unchanged` checks those before any run starts.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Sequence
+from pathlib import Path
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_process.programs import (
+    is_script,
+    may_be_started,
+    parts_of,
+)
+from quorumlab.sim_core.model_process.protocol import APPLY
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine.operating_system import can_fork
+from quorumlab.sim_core.system.machine.paths import is_path, relative_name
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.process.pool import adopt, described
+from quorumlab.sim_core.user_models.reuse.earlier import EARLIER
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.settings.intervention import locations_of, noted_locations
+from quorumlab.sim_core.versions.checkout import outdated
+from quorumlab.sim_core.versions.fingerprints import OF_CELLS, fingerprint
+from quorumlab.sim_core.versions.freeze import Project, freeze
+from quorumlab.sim_core.versions.manifest import named_inputs, no_copy_of
+from quorumlab.sim_core.versions.mentions import (
+    SCRIPTS,
+    Mentions,
+    absolute,
+    existing,
+    find_mentions,
+    module_files,
+    words_in,
+)
+from quorumlab.sim_core.versions.store import VersionStore, hold
+from quorumlab.sim_core.versions.use import Contents
+from quorumlab.sim_core.versions.version import Kind, Version
+from quorumlab.sim_core.versions.written import WrittenFiles, is_redirected_output, note_own_files
+
+SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "workspace"})
+"""The settings that decide what is frozen."""
+
+
+def todays_version(
+    source: ExternalSettings, experiment: object = None, *, is_for_workers: bool = False
+) -> Version:
+    """Return the version of a model's project, which is the same for all points of an experiment.
+
+    Only its libraries can differ, where the points' variables decide what the model imports.
+    If it `is_for_workers` of this machine, they can share the import of those libraries.
+
+    Raises:
+        ConfigurationError: the model cannot be loaded, or `inputs` names no file.
+    """
+    cache = current_planning_cache()
+    key = source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates", "hydra"})
+    policies = sorted(noted_locations() | locations_of([source.intervention.get(APPLY)]))
+    store = VersionStore(cache.workspace or source.workspace)
+    reporters = source.collect.reporters
+    name = None if experiment is None else str(experiment)  # it is not validated yet
+    return cache.once(
+        f"{key} {policies} {reporters}",
+        lambda: _freeze(source, store, name, policies, is_for_workers=is_for_workers),
+    )
+
+
+def _freeze(
+    source: ExternalSettings,
+    store: VersionStore,
+    experiment: str | None,
+    policies: Sequence[str],
+    *,
+    is_for_workers: bool,
+) -> Version:
+    from quorumlab.sim_core.user_models.reuse.code_hash import (
+        with_code_hash,  # workers need no database
+    )
+
+    start = project_folder().resolve()
+    further_code = _files_of_cells(source, policies, start)
+    if source.collect.reporters is not None:
+        further_code.append(absolute(source.collect.reporters, start))
+    root, mentions = _explore(source.program, start, further_code)
+    _add_policies(mentions, policies, start)
+    script = _script_of(source.program, start)
+    is_command = parts_of(source.program) is None and script is None
+    edited = [*_edited_files(source, start), *further_code]
+    project = Project(
+        root, start, store.workspace, source.inputs, source.ignore, is_command, edited
+    )
+    histories = WrittenFiles(store.workspace, name_of(source.program)).histories()
+    draft, contents = freeze(project, mentions, histories)
+    hold(draft, contents)
+    if (earlier := EARLIER.get()) is not None:
+        draft = earlier.version(source, draft)
+    loaded = LoadedModel(source, draft, store)
+    is_forked = parts_of(source.program) is not None and source.isolation in (None, "fork")
+    loaded.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
+    libraries = described(loaded)["libraries"] | executable_of(source)
+    program = name_of(source.program)
+    version = with_code_hash(draft, libraries, program, experiment, fresh=source.fresh)
+    hold(version, {})
+    adopt(loaded, version)
+    return version
+
+
+def _add_policies(mentions: Mentions, locations: Sequence[str], start: Path) -> None:
+    """Add the files of `intervention.apply`, and what they refer to.
+
+    They do not become `sources`, on which every run depends. A run reads them at the step of its
+    intervention, so its warm-up stays valid after they are edited.
+    """
+    for location in locations:
+        is_file = location.endswith(".py")
+        files = [absolute(location, start)] if is_file else module_files(location, start)
+        found = find_mentions([file for file in files if file.is_file()], start)
+        mentions.modules |= (
+            found.modules if is_file else {*found.modules, location.partition(".")[0]}
+        )
+        mentions.paths |= found.paths | {relative_name(file, start) for file in found.sources}
+
+
+def moved_program(program: str, workspace: Path) -> str:
+    """Return a stored program. If its file is gone, look for it beside the workspace, then here."""
+    location, name = parts_of(program) or ("", "")
+    if not location.endswith(".py") or Path(location).exists():
+        return program
+    parts = Path(location).parts
+    folders = workspace.parent, project_folder()
+    places = (folder.joinpath(*parts[n:]) for n in range(1, len(parts)) for folder in folders)
+    return next((f"{place}:{name}" for place in places if place.is_file()), program)
+
+
+def _script_of(program: str, start: Path) -> Path | None:
+    """Return the file of a model that is a Python script or notebook, and could be nothing else."""
+    is_file = is_script(program) and os.path.isfile(start / program)  # noqa: PTH113 - it may be too long for a path
+    return absolute(program, start) if is_file and not may_be_started(program, start) else None
+
+
+def _edited_files(source: ExternalSettings, start: Path) -> list[Path]:
+    """Return the files of which each run gets an edited copy.
+
+    Raises:
+        ConfigurationError: one does not exist.
+    """
+    named = dict.fromkeys(source.templates, "templates")
+    if source.parameter_file:
+        named[source.parameter_file] = "parameter_file"
+    for name, key in named.items():
+        if not (start / name).is_file():
+            raise ConfigurationError(f"there is no file {absolute(name, start)}", key=key)
+    script = _script_of(source.program, start)
+    return [*(absolute(name, start) for name in named), *filter(None, [script])]
+
+
+def _files_of_cells(source: ExternalSettings, policies: Sequence[str], start: Path) -> list[Path]:
+    """Return the files that a notebook has written for the model, the values of parameters, or a policy."""
+    places = (
+        each.rpartition(":")[0].removesuffix(".py")
+        for each in (source.program, *source.classes.values(), *(f"{at}:" for at in policies))
+    )
+    files = {absolute(f"{place}.py", start) for place in places if place.endswith(OF_CELLS)}
+    return sorted(filter(Path.is_file, files))
+
+
+def _explore(program: str, start: Path, further: Sequence[Path] = ()) -> tuple[Path, Mentions]:
+    """Return the folder to freeze, and what the model's code refers to."""
+    if (parts := parts_of(program)) is None and _script_of(program, start) is not None:
+        parts = program, ""
+    elif parts is None:
+        return start, _of_command(program, start)
+    elif not parts[0].endswith(".py"):
+        return start, find_mentions([*module_files(parts[0], start), *further], start)
+    file = absolute(parts[0], start)
+    if not file.is_file():
+        raise ConfigurationError(
+            f"program={program}: there is no file {file}", subjects=("program",)
+        )
+    if not file.is_relative_to(start):
+        file = file.parent.resolve() / file.name
+    root = start if file.is_relative_to(start) else file.parent
+    while root != start and (root.parent / "__init__.py").exists():
+        root = root.parent
+    return root, find_mentions([file, *further], start)
+
+
+def _of_command(command: str, start: Path) -> Mentions:
+    words = words_in(command) | set(command.split())
+    names = {name for word in words if (name := existing(word, start, start))}
+    paths = [absolute(name, start) for name in names]
+    scripts = [path for path in paths if path.suffix.lower() in SCRIPTS and path.is_file()]
+    module = command.partition(" -m ")[2].partition(" ")[0]
+    is_module = module.replace(".", "_").isidentifier()
+    found = find_mentions([*scripts, *module_files(module if is_module else "", start)], start)
+    found.paths |= names
+    if is_module:
+        found.modules.add(module.partition(".")[0])
+    return found
+
+
+def executable_of(settings: ExternalSettings) -> dict[str, str]:
+    """Return the hash of the installed program that a command starts."""
+    name = settings.program.split()[0]
+    folders = settings.hydra.job.env_set.get("PATH")
+    path = None if is_path(name) or name.startswith("python") else shutil.which(name, path=folders)
+    return {} if path is None else {f"the program {name}": fingerprint(Path(path))[:12]}
+
+
+def expect_unchanged(settings: ExternalSettings) -> None:
+    """Check what a version has no copy of: large and outside files, and libraries.
+
+    Raises:
+        UserError: something differs from what the stored runs had, or the version is damaged.
+    """
+    store = VersionStore(settings.workspace)
+    version = store.version(settings.frozen)
+    root = store.root_of(version)
+    start = store.start_of(version)
+    names = _in_use(store, version, name_of(settings.program), outdated(version, root))
+    changed = _changed_inputs(store, version, start)
+    names += [name for name in changed if not _is_not_in_copy(version, name, root, start)]
+    executables = executable_of(settings).items()
+    names += [name for name, found in executables if version.libraries.get(name) != found]
+    if names:
+        raise ConfigurationError(no_copy_of(names))
+
+
+def _in_use(store: VersionStore, version: Version, program: str, names: list[str]) -> list[str]:
+    """Return those of some files that the stored runs may have used."""
+    from quorumlab.sim_core.ledger.access import opened
+    from quorumlab.sim_core.user_models.reuse.stored_use import used_in_version
+
+    if not names or not Workspace(store.workspace).has_ledger:
+        return names
+    with opened(store.workspace) as (_, ledger):
+        used = used_in_version(ledger, version.code, program)
+    if not used.records:  # no run has begun, so any file may be needed
+        return names
+    needed = used.files_in(Contents(version))
+    return [name for name in names if name in needed]
+
+
+def _is_not_in_copy(version: Version, name: str, root: Path, start: Path) -> bool:
+    """Return whether runs of a version find nothing at a path, whatever the project has there now."""
+    kinds = {absolute(entry.name, root): entry.kind for entry in version.layout or ()}
+    path = absolute(name, start)
+    nearest = next((kinds[part] for part in path.parents if part in kinds), None)
+    is_plain = not Path(name).is_absolute() and "*" not in name
+    return is_plain and path not in kinds and nearest == Kind.FOLDER
+
+
+def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
+    """Check the runs of a shared ledger, which a new workspace did not know when it froze a version."""
+    if names := _changed_inputs(store, version, version.start):
+        raise ConfigurationError(
+            "the ledger already has runs of this model with a different version of "
+            f"{listed(names)}. This workspace is new, so quorumlab found those runs only after it "
+            "had taken its snapshot of the model. Run the same command again"
+        )
+
+
+def _changed_inputs(store: VersionStore, version: Version, start: Path) -> list[str]:
+    """Return the files that differ from what the stored runs of a version have read."""
+    from quorumlab.sim_core.ledger.access import opened
+    from quorumlab.sim_core.user_models.reuse.stored_use import changed_inputs
+
+    if not Workspace(store.workspace).has_ledger:
+        return []
+    with opened(store.workspace) as (_, ledger):
+        return list(
+            changed_inputs(ledger, version.code, start, current_planning_cache().experiment)
+        )
+
+
+def save_versions(points: Sequence[ExternalSettings]) -> None:
+    """Write the versions of an experiment's points to its workspace, with the hashes of named files."""
+    store = VersionStore(points[0].workspace)
+    for frozen in {point.frozen for point in points}:
+        version = store.version(frozen)
+        if not store.folder.exists():
+            _expect_no_other_inputs(store, version)
+        store.save(frozen)
+        root = store.root_of(version)
+        parameters = [point.parameters for point in points]
+        store.expect(frozen, named_inputs(version, parameters, store.start_of(version), root))
+        printed = filter(is_redirected_output, (root / name for name in version.others))
+        note_own_files(store.workspace, printed, is_growing=True)

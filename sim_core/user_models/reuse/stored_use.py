@@ -1,0 +1,167 @@
+"""Read from the ledger what the stored runs of a code hash have used. `code_hash.py` decides with that.
+
+A finished run has its record in the details of its result. An interrupted run has it in its last
+checkpoint, and counts too, because the next command would go on from there. The database returns each
+distinct record once, so that 100,000 runs which have used the same files give one row.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from sqlalchemy import ColumnElement, Text, cast, exists, func, select
+
+from quorumlab.sim_core.errors import CheckpointMismatch
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
+from quorumlab.sim_core.model_interface.registry import load_model
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.signatures import verified
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.user_models.process.read_variables import changed_variables, in_words
+from quorumlab.sim_core.versions.use import Contents, Record, UsedFiles
+
+CODE_HASH, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
+USED, INPUTS = (cast(SUMMARIES.c.details[key], Text) for key in ("used", "inputs"))
+VARIABLES, INCIDENTAL, REACHES_OUT = (
+    cast(SUMMARIES.c.details[key], Text) for key in ("variables", "incidental", "reaches_out")
+)
+RESULTS = RUNS.join(SUMMARIES, RUNS.c.id == SUMMARIES.c.run)
+
+
+def has_runs(ledger: Ledger, code_hash: str, program: str | None = None) -> bool:
+    """Return whether the ledger has a run with a code hash, of this program or of any."""
+    runs = select(RUNS.c.id).where(code_hash == CODE_HASH).limit(1)
+    if program is not None:
+        runs = runs.where(program == PROGRAM)
+    with ledger.reading() as connection:
+        return connection.execute(runs).first() is not None
+
+
+def likely_code_hashes(ledger: Ledger, contents: Contents, program: str) -> list[str]:
+    """Return the code hashes of a program whose runs may agree with a version, the latest first.
+
+    A workspace can have hundreds. One query tests a single result of each, which rules most of them out.
+    """
+    runs = (
+        select(RUNS.c.id, CODE_HASH.label("code"), SUMMARIES.c.horizon, USED.label("used"))
+        .select_from(RUNS.outerjoin(SUMMARIES, RUNS.c.id == SUMMARIES.c.run))
+        .where(program == PROGRAM, RUNS.c.steps > 0)
+        .subquery()
+    )
+    samples = select(runs.c.code, func.count(runs.c.horizon), func.min(runs.c.used))
+    samples = samples.group_by(runs.c.code).order_by(func.max(runs.c.id).desc())
+    with ledger.reading() as connection:
+        return [
+            code_hash
+            for code_hash, n_results, text in connection.execute(samples)
+            if not n_results or contents.agrees_with(_parsed(text))
+        ]
+
+
+def used_in_version(ledger: Ledger, code_hash: str, program: str) -> UsedFiles:
+    """Return what a program's begun runs have used of their version. Their `inputs` are not read."""
+    saved = list(_at_checkpoints(ledger, code_hash, program))
+    texts = select(USED).select_from(RESULTS).where(_of(code_hash, program)).distinct()
+    with ledger.reading() as connection:
+        finished = [_parsed(text) for text in connection.execute(texts).scalars()]
+    return UsedFiles.of({"used": record} for record in (*finished, *saved))
+
+
+def changed_inputs(
+    ledger: Ledger, code_hash: str, start: Path, experiment: str | None = None
+) -> dict[str, str]:
+    """Return today's hashes of the inputs beyond the version that a result has found otherwise.
+
+    All results with the code hash count, or only those of an `experiment`. Checkpoints do not count,
+    since a run compares their inputs itself before it resumes (`resuming.has_same_inputs`).
+    """
+    records = _distinct(ledger, INPUTS, code_hash, experiment)
+    return UsedFiles.of({"inputs": record} for record in records).changed_inputs(start)
+
+
+def changed_variables_of(
+    ledger: Ledger, code_hash: str, experiment: str | None = None
+) -> list[str]:
+    """Return the environment variables that a result has found otherwise, as messages name them.
+
+    The same results count as in `changed_inputs`.
+    """
+    records = _distinct(ledger, VARIABLES, code_hash, experiment)
+    return list(map(in_words, changed_variables(records)))
+
+
+def runs_to_repeat(ledger: Ledger, code_hash: str, program: str) -> list[tuple[str, str]]:
+    """Return the experiment and key of results that only a repeat can confirm, the latest first.
+
+    There is one for each point of each experiment.
+    """
+    links = EXPERIMENT_RUNS.c
+    is_linked = (links.run == RUNS.c.id) & (links.horizon == SUMMARIES.c.horizon)
+    runs = (
+        select(
+            *(links.experiment, links.point, RUNS.c.id, RUNS.c.run_key),
+            *(REACHES_OUT.label("reaches_out"), INCIDENTAL.label("incidental")),
+        )
+        .select_from(RESULTS.join(EXPERIMENT_RUNS, is_linked))
+        .where(_of(code_hash, program), links.run_state == State.FINISHED)
+        .where((REACHES_OUT != "null") | (INCIDENTAL != "null"))
+        .subquery()
+        .c
+    )
+    query = select(runs.experiment, func.min(runs.run_key), runs.reaches_out, runs.incidental)
+    query = query.group_by(runs.experiment, runs.point, runs.reaches_out, runs.incidental)
+    with ledger.reading() as connection:
+        rows = connection.execute(query.order_by(func.max(runs.id).desc())).all()
+    changed = {
+        text for text in {row.incidental for row in rows} if changed_variables([_parsed(text)])
+    }
+    return [(name, key) for name, key, reaches, text in rows if _parsed(reaches) or text in changed]
+
+
+def _distinct(
+    ledger: Ledger, detail: ColumnElement[str], code_hash: str, experiment: str | None
+) -> list[dict[str, Any]]:
+    query = select(detail).select_from(RESULTS).where(code_hash == CODE_HASH).distinct()
+    if experiment is not None:
+        own = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
+        query = query.where(RUNS.c.id.in_(own))
+    with ledger.reading() as connection:
+        return [_parsed(text) for text in connection.execute(query).scalars()]
+
+
+def _of(code_hash: str, program: str) -> ColumnElement[bool]:
+    condition: ColumnElement[bool] = (code_hash == CODE_HASH) & (program == PROGRAM)
+    return condition
+
+
+def _parsed(text: str | None) -> dict[str, Any]:
+    return json.loads(text or "null") or {}
+
+
+def _at_checkpoints(ledger: Ledger, code_hash: str, program: str) -> Iterator[Record]:
+    """Yield the records of the runs that have steps beyond their last result."""
+    has_result = exists().where(SUMMARIES.c.run == RUNS.c.id, SUMMARIES.c.horizon >= RUNS.c.steps)
+    begun = select(RUNS.c.id, RUNS.c.run_key, RUNS.c.steps).where(RUNS.c.steps > 0, ~has_result)
+    with ledger.reading() as connection:
+        runs = connection.execute(begun.where(_of(code_hash, program))).all()
+    places = ledger.checkpoints_of([run.id for run in runs]) if runs else {}
+    for run, key, steps in runs:
+        place = dict(places[run]).get(steps)
+        yield {} if place is None else _saved_record(ledger, key, place)
+
+
+def _saved_record(ledger: Ledger, key: str, place: Stored) -> Record:
+    model = load_model("external")
+    folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
+    from quorumlab.sim_core.user_models.process.resuming import Saved
+
+    try:
+        content = verified(folder.read(place), key, model, place.name)
+        return Saved.of(decode(content, key, model).state).used
+    except CheckpointMismatch:  # the run says so when it starts over
+        return {}

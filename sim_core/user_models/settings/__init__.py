@@ -1,0 +1,6 @@
+"""What a user can say about a model, and what is stored about it with an experiment.
+
+`external.py` has the class of all these settings. Its larger sections are `intervention.py`,
+`reporters.py` and `variables.py`, and `run_length.py` says what `simulation.steps` means. `binding.py`
+and `stamp.py` are stored beside them, but quorumlab fills them in. Nothing here starts a model.
+"""

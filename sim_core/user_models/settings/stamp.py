@@ -1,0 +1,30 @@
+"""The stamp, which keeps the runs of users' models apart from those that an earlier release has stored.
+
+**Raise `STAMP` whenever a change of quorumlab changes what a run gives,** be it for a single model: a
+better guess of the binding, another seed, a corrected reader, or state that a checkpoint has lost.
+Never try to tell from a model's source or results whether it is affected.
+
+`External.complete` writes the stamp into the settings, and `External.identity` puts it into the run
+keys. So a new experiment finds no result, checkpoint or warm-up that has another stamp. Nor does it take
+a stored trial of such an experiment (`reuse/code_hash.py`).
+
+An experiment keeps its stored stamp, and with it its keys, so it can always be read, verified and
+replayed. Up to 0.8.0, settings had no stamp, which reads as 0. `flows/earlier_release.py` decides
+whether such an experiment may be continued.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+STAMP = 1
+
+
+def has_current_stamp(settings: Mapping[str, Any]) -> bool:
+    """Return whether stored settings are those of today's runs.
+
+    >>> has_current_stamp({"stamp": STAMP}), has_current_stamp({})
+    (True, False)
+    """
+    return settings.get("stamp") == STAMP

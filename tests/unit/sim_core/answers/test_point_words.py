@@ -1,0 +1,121 @@
+"""Sentences and tables name a point by its values."""
+
+import pytest
+
+from quorumlab.sim_core.answers.point_tables import with_factor_columns
+from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.inference.factors import PointResult
+
+
+def words_of(points):
+    return PointWords([PointResult(label, values, {}) for label, values in points.items()])
+
+
+def table_of(points):
+    table = ReportTable("", ["point", "y"], [Row(label, ["7"]) for label in points])
+    shown = with_factor_columns(table, words_of(points))
+    return [list(shown.heads), *([row.name, *row.cells] for row in shown.rows)]
+
+
+GRID = {
+    f"grid_birth_rate-{birth}_rate-{rate}": {
+        "parameters.rate": rate,
+        "parameters.birth_rate": birth,
+    }
+    for birth in (-1, 0.5)
+    for rate in (-1, 10)
+}
+
+
+@pytest.mark.parametrize(
+    ("sentence", "expected"),
+    [
+        ("grid_birth_rate--1_rate-10 is best.", "(birth_rate -1, rate 10) is best."),
+        ("most at grid_birth_rate--1_rate--1: 3", "most at (birth_rate -1, rate -1): 3"),
+        ("run 4f (grid_birth_rate-0.5_rate-10).", "run 4f (birth_rate 0.5, rate 10)."),
+        ("use --baseline=grid_birth_rate-0.5_rate-10", None),
+        ("use --baseline grid_birth_rate-0.5_rate-10", None),
+        ("grid_birth_rate-0.5_rate-100 is unknown", None),
+    ],
+)
+def test_sentence_gets_values_and_a_command_keeps_its_label(sentence, expected):
+    assert words_of(GRID).in_text(sentence) == (expected or sentence)
+
+
+def test_table_of_a_grid_has_only_its_factors():
+    assert table_of(GRID)[:3] == [["birth_rate", "rate", "y"], ["-1", "-1", "7"], ["-1", "10", "7"]]
+
+
+def test_parts_and_a_control_keep_their_names():
+    points = {
+        "wet_n-1": {"parameters.n": 1, "parameters.rain": 9},
+        "wet_n-2": {"parameters.n": 2, "parameters.rain": 9},
+        "control": {"parameters.n": 60, "parameters.rain": 0},
+    }
+    assert table_of(points) == [
+        ["part", "n", "y"],
+        ["wet", "1", "7"],
+        ["wet", "2", "7"],
+        ["control", "60", "7"],
+    ]
+    assert words_of(points).in_text("wet_n-2 beats control") == "(wet, n 2) beats control"
+
+
+def test_name_that_does_not_spell_its_values_stays():
+    points = {"rate-high": {"parameters.rate": 9}, "rate-2": {"parameters.rate": 0.02}}
+    assert words_of(points).in_text("rate-high beats rate-2") == "rate-high beats rate-2"
+    assert table_of(points) == [
+        ["point", "rate", "y"],
+        ["rate-high", "9", "7"],
+        ["rate-2", "0.02", "7"],
+    ]
+
+
+def test_words_switches_and_the_option_of_a_group():
+    points = {
+        "ring_rule-last_in_masks-true": {"topology": "ring", "rule": "last_in", "masks": True},
+        "star_rule-a-b_masks-False": {"topology": "star", "rule": "a b", "masks": False},
+    }
+    assert list(map(words_of(points).words, points)) == [
+        "topology ring, rule last_in, masks true",
+        "topology star, rule a b, masks false",
+    ]
+
+
+def in_parts(*points):
+    return PointWords([PointResult(label, values, {}, parts) for label, parts, values in points])
+
+
+def test_factors_with_the_same_last_name_are_told_apart_by_the_part():
+    words = in_parts(
+        ("births_rate-2", ("births",), {"birth.rate": 2, "death.rate": 1}),
+        ("births_rate-3", ("births",), {"birth.rate": 3, "death.rate": 1}),
+        ("deaths_rate-1", ("deaths",), {"birth.rate": 1, "death.rate": 1}),
+        ("deaths_rate-2", ("deaths",), {"birth.rate": 1, "death.rate": 2}),
+    )
+    assert words.words("deaths_rate-1") == "deaths, death.rate 1"
+
+
+def test_part_keeps_its_name_if_a_value_has_it_too_or_another_part_shares_the_point():
+    words = in_parts(
+        ("ok_a-1", ("ok", "more"), {"a": 1, "mood": "fine"}),
+        ("ok_a-2", ("ok",), {"a": 2, "mood": "fine"}),
+        ("bad_a-1", ("bad",), {"a": 1, "mood": "bad"}),
+        ("bad_a-2", ("bad",), {"a": 2, "mood": "bad"}),
+    )
+    assert [words.words(x) for x in ("ok_a-1", "bad_a-1")] == ["ok+more, a 1", "bad, a 1"]
+
+
+def test_label_from_a_pattern_is_named_by_the_values_of_its_part():
+    words = in_parts(
+        ("wet-0.50", ("wet",), {"rate": 0.5, "rain": 1}),
+        ("wet-0.60", ("wet",), {"rate": 0.6, "rain": 1}),
+        ("dry", ("dry",), {"rate": 0.5, "rain": 0}),
+    )
+    assert [words.words(x) for x in ("wet-0.50", "dry")] == ["wet, rate 0.5", "dry"]
+
+
+def test_numbered_points_of_a_sweep_show_the_factors_of_their_design():
+    points = {f"p{n}_a-{a}": {"a": a, "b": n / 4} for n in (1, 2, 3) for a in (1, 2)}
+    assert table_of(points)[:2] == [["part", "a", "b", "y"], ["p1", "1", "0.25", "7"]]
