@@ -38,7 +38,7 @@ from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.sim_core.settings import ExperimentConfig

@@ -11,8 +11,8 @@ from typing import Any, cast
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file
-from quorumlab.sim_core.results.frames import steps_in_parts
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files

@@ -22,9 +22,10 @@ from quorumlab.sim_core.answers.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
 from quorumlab.sim_core.ledger.validation_report import ValidationReport
-from quorumlab.sim_core.results.frames import StepsOf, runs_frame, steps_in_parts
-from quorumlab.sim_core.results.metric_columns import as_dict
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.frame import runs_frame
+from quorumlab.sim_core.results.records.metric_columns import as_dict
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.series.steps import StepsOf, steps_in_parts
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
@@ -207,7 +208,7 @@ def steps_source(session: Session) -> StepsOf:
 
     The function reads `steps.parquet` if possible, which is faster than reading the ledger.
     """
-    from quorumlab.sim_core.results.steps_file import read_steps  # imports pandas
+    from quorumlab.sim_core.results.series.steps_file import read_steps  # imports pandas
 
     path = session.folder / STEPS
     if session.config.output.tables and path.exists():
@@ -277,7 +278,7 @@ def _write_figures(session: Session, outcome: Outcome, origin: str) -> tuple[Gal
 
 
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
-    from quorumlab.sim_core.results.steps_file import write_steps  # imports pandas
+    from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
 
     runs = session.folder / RUNS
     steps = session.folder / STEPS

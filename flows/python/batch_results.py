@@ -31,6 +31,6 @@ class BatchResults(Results):
 
     @cached_property
     def _rows(self) -> list[dict[str, Any]]:
-        from quorumlab.sim_core.results.batch_rows import batch_rows
+        from quorumlab.sim_core.results.views.batch_rows import batch_rows
 
         return list(batch_rows(self.folder.parents[1], self._results.records))

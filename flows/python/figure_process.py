@@ -43,8 +43,8 @@ from quorumlab.tasks.report.figure_functions import Drawn, Request
 SLOW_LIBRARIES = ("seaborn", "altair")
 NEEDED_LATER = (
     *("matplotlib.pyplot", "pyarrow.parquet", "scipy.stats"),
-    "quorumlab.sim_core.results.plain_tables",
-    "quorumlab.sim_core.results.stored_outcomes",
+    "quorumlab.sim_core.results.views.plain_tables",
+    "quorumlab.sim_core.results.outcomes.stored_choice",
     "quorumlab.sim_core.figures.tables.tabulate",
     "quorumlab.sim_core.user_models.model",
 )

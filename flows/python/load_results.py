@@ -21,9 +21,9 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.conclusion import findings_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.frames import runs_frame
+from quorumlab.sim_core.results.frame import runs_frame
+from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.results.series import expect_named
 from quorumlab.sim_core.runs.slices import NO_SLICES, Where, conditions_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -100,7 +100,9 @@ def load(
     """
     import pandas as pd
 
-    from quorumlab.sim_core.results.plain_tables import steps_with_plain_names  # imports pandas
+    from quorumlab.sim_core.results.views.plain_tables import (
+        steps_with_plain_names,  # imports pandas
+    )
 
     with opened(chosen_workspace(workspace)) as (opened_workspace, ledger):
         name = experiment_called(ledger, name)

@@ -18,7 +18,7 @@ from quorumlab.sim_core.answers.of_study import figures_of, source_of, unused_ti
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.charts.sections import altair_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig

@@ -21,10 +21,11 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.choice import for_reading, method_of, questions_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.means.survivors import on_lost_runs, runs_of_whole_points
+from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
+from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.series import expect_named, stored_series, with_expressions
-from quorumlab.sim_core.results.survivors import on_lost_runs, runs_of_whole_points
+from quorumlab.sim_core.results.series.stored_series import stored_series
 from quorumlab.sim_core.runs.slices import Where, conditions_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import ComparisonConfig
@@ -108,7 +109,7 @@ class Results(RunData, ResultCharts):
             >>> load("tills").means.sort_values("wait")["tills"].tolist()
             [3, 2, 1]
         """
-        from quorumlab.sim_core.results.plain_tables import means_frame
+        from quorumlab.sim_core.results.views.plain_tables import means_frame
 
         has_answer = method_of(for_reading(self.config)).traits.is_sample
         return means_frame(self._results, self._conclude().outcomes if has_answer else None)
@@ -383,7 +384,7 @@ class Results(RunData, ResultCharts):
             )
         assert not isinstance(baseline, Results)
         if group is not None:
-            from quorumlab.sim_core.results.table_metrics import TableMetrics
+            from quorumlab.sim_core.results.tables.table_metrics import TableMetrics
 
             tables = TableMetrics(self.folder.parents[1], self._results.records)
             metrics = tables.by_group(metrics, group)

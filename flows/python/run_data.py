@@ -9,7 +9,7 @@ from warnings import warn
 
 from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.text.messages import expect_known
@@ -38,7 +38,7 @@ class RunData:
             >>> load("tills").to_frame().groupby("tills")["wait"].count().to_dict()
             {1: 10, 2: 10, 3: 10}
         """
-        from quorumlab.sim_core.results.plain_tables import rows_frame
+        from quorumlab.sim_core.results.views.plain_tables import rows_frame
 
         return rows_frame(self.folder.parents[1], self._results.records)
 
@@ -70,7 +70,7 @@ class RunData:
             >>> hours.groupby("hour")["arrivals"].count().to_dict()
             {'first': 10, 'second': 10}
         """
-        from quorumlab.sim_core.results.run_tables import RunTables
+        from quorumlab.sim_core.results.tables.run_tables import RunTables
 
         columns, points = (
             [names] if isinstance(names, str) else names for names in (columns, points)

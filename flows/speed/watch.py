@@ -39,7 +39,7 @@ from quorumlab.sim_core.inference.speed_change import ALPHA, Verdict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig

@@ -16,7 +16,7 @@ from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.results.records import metric_names, settings_by_label
+from quorumlab.sim_core.results.records.record import metric_names, settings_by_label
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
 from quorumlab.sim_core.runs.slices import factor_names, full_name

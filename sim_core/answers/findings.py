@@ -33,8 +33,8 @@ from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.frames import StepsOf
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings.prose import Sentence
 from quorumlab.sim_core.text.doubts import Doubt
 

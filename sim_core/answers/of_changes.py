@@ -31,9 +31,9 @@ from quorumlab.sim_core.inference.regression import (
 from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.measurements import is_measured
-from quorumlab.sim_core.results.records import RunRecord, meanings_of
-from quorumlab.sim_core.results.survivors import LOST
+from quorumlab.sim_core.results.means.measurements import is_measured
+from quorumlab.sim_core.results.means.survivors import LOST
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.names import own_name

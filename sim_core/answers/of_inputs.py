@@ -11,7 +11,7 @@ from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.formatting import percent, plain
 from quorumlab.sim_core.inference.further import on_inputs
 from quorumlab.sim_core.inference.statements import Answer, Statement, of_tornados, stated
-from quorumlab.sim_core.results.uncertainty.ranges import FEWEST_DRAWS
+from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
 
 SENSITIVITY = "sensitivity.json"
 

@@ -54,11 +54,11 @@ from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.results.frames import StepsOf
-from quorumlab.sim_core.results.intervals import Interval
-from quorumlab.sim_core.results.interventions import change_steps
-from quorumlab.sim_core.results.records import RunRecord, meanings_of, records_where
-from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.results.means.intervals import Interval
+from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
+from quorumlab.sim_core.results.records.interventions import change_steps
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, records_where
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.text.escaping import for_file

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.title_checks import doubts_of_figure, has_titles, title_doubts
-from quorumlab.sim_core.results.categories import category_names, shares_of_category
-from quorumlab.sim_core.results.frames import StepsOf
-from quorumlab.sim_core.results.records import RunRecord, metric_names, settings_by_label
+from quorumlab.sim_core.results.records.categories import category_names, shares_of_category
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names, settings_by_label
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.slices import Where, conditions_of
@@ -106,7 +106,7 @@ def _title_doubts(
     names = _result_names(runs)
     if not title_doubts(config, settings, names):  # the series cost a query
         return []
-    from quorumlab.sim_core.results.series import stored_series  # a table's report has no ledger
+    from quorumlab.sim_core.results.series.stored_series import stored_series
 
     return title_doubts(config, settings, [*names, *stored_series(ledger, finished)])
 

@@ -15,7 +15,12 @@ from quorumlab.sim_core.answers.terms import (
     value_term,
 )
 from quorumlab.sim_core.inference.factors import Factor, PointResult, factors_of
-from quorumlab.sim_core.results.intervals import in_words, mean_cell, means_title, shown_metrics
+from quorumlab.sim_core.results.means.intervals import (
+    in_words,
+    mean_cell,
+    means_title,
+    shown_metrics,
+)
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 

@@ -36,7 +36,7 @@ from quorumlab.sim_core.inference.factors import (
     with_formulas,
 )
 from quorumlab.sim_core.inference.statements import Answer
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 
 MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")
 """A word of a sentence. An option's value is excluded, since users may paste that command."""

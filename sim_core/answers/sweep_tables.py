@@ -32,7 +32,7 @@ from quorumlab.sim_core.inference.sweeps.effect import (
 )
 from quorumlab.sim_core.inference.sweeps.joining import conditions_of_block
 from quorumlab.sim_core.inference.sweeps.lines import balanced_groups, varying_axes
-from quorumlab.sim_core.results.intervals import Interval
+from quorumlab.sim_core.results.means.intervals import Interval
 
 BAR = 24
 BLOCKS = "▁▂▃▄▅▆▇█"

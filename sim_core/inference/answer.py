@@ -48,7 +48,7 @@ from quorumlab.sim_core.inference.statements import (
 from quorumlab.sim_core.inference.sweep_answer import answer_of_sweep, of_response
 from quorumlab.sim_core.inference.sweeps import sentences
 from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict
-from quorumlab.sim_core.results.intervals import Interval, in_words, mean_and_range
+from quorumlab.sim_core.results.means.intervals import Interval, in_words, mean_and_range
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
 

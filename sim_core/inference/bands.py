@@ -11,7 +11,7 @@ import numpy as np
 
 from quorumlab.sim_core.inference.estimates import percentiles_of
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.spans import Spans
+from quorumlab.sim_core.results.series.spans import Spans
 from quorumlab.sim_core.settings.experiment import TimeConfig
 
 LEVELS = (2.5, 25, 50, 75, 97.5)
@@ -109,7 +109,7 @@ def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:
     if not is_complete.any():
         return None
     mean, half_width = np.full((2, differences.shape[1]), np.nan)
-    from quorumlab.sim_core.results.uncertainty.simultaneous import simultaneous_band
+    from quorumlab.sim_core.inference.uncertainty.simultaneous import simultaneous_band
 
     mean[is_complete], half_width[is_complete] = simultaneous_band(
         differences[:, is_complete], alpha

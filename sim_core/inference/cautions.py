@@ -41,11 +41,11 @@ from quorumlab.sim_core.results.events import (
     RARE,
     Values,
 )
-from quorumlab.sim_core.results.measurements import (
+from quorumlab.sim_core.results.means.measurements import (
     PEAK,
     resources_behind,
 )
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 
 MANY_MISSING = 0.2
 """If this share of runs is missing, every finding is withdrawn, regardless of the other runs."""

@@ -37,6 +37,7 @@ from quorumlab.sim_core.inference.formatting import (
     with_interval,
 )
 from quorumlab.sim_core.inference.pairing import Observations
+from quorumlab.sim_core.inference.uncertainty.ranges import Spread
 from quorumlab.sim_core.inference.verdicts import (
     EXPLAINED,
     FINDINGS,
@@ -46,8 +47,7 @@ from quorumlab.sim_core.inference.verdicts import (
     round_up,
 )
 from quorumlab.sim_core.results.events import are_events
-from quorumlab.sim_core.results.intervals import with_margin, with_range
-from quorumlab.sim_core.results.uncertainty.ranges import Spread
+from quorumlab.sim_core.results.means.intervals import with_margin, with_range
 from quorumlab.sim_core.settings.metrics.meanings import Metric
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
 

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from quorumlab.sim_core.inference.cautions import Evidence
 from quorumlab.sim_core.inference.claims import Caution
 from quorumlab.sim_core.inference.pairing import Key, RunValues
-from quorumlab.sim_core.results.courses import Course
+from quorumlab.sim_core.results.records.courses import Course
 from quorumlab.sim_core.system.machine import shell
 
 Courses = Mapping[str, Mapping[Key, Course]]

@@ -24,9 +24,9 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.inference.ratios import divided
+from quorumlab.sim_core.inference.uncertainty.ranges import percentile_of
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.intervals import CONFIDENCE, Samples
-from quorumlab.sim_core.results.uncertainty.ranges import percentile_of
+from quorumlab.sim_core.results.means.intervals import CONFIDENCE, Samples
 
 FEWEST_FOR_SPREAD = 5
 """The minimum number of runs for the interval of a standard deviation."""

@@ -16,9 +16,9 @@ from quorumlab.sim_core.inference.formatting import (
     with_interval,
 )
 from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.uncertainty.ranges import runs_for_percentile
 from quorumlab.sim_core.inference.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
-from quorumlab.sim_core.results.intervals import with_range
-from quorumlab.sim_core.results.uncertainty.ranges import runs_for_percentile
+from quorumlab.sim_core.results.means.intervals import with_range
 from quorumlab.sim_core.system.machine import shell
 
 MAX_NEEDED = 10_000

@@ -22,12 +22,12 @@ from quorumlab.sim_core.inference.pairing import (
 from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.selection import Race, race_of
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
+from quorumlab.sim_core.inference.uncertainty.ranges import Percentile, Spread
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN, SmallestEffect
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
-from quorumlab.sim_core.results.intervals import (
+from quorumlab.sim_core.results.means.intervals import (
     Interval,
 )
-from quorumlab.sim_core.results.uncertainty.ranges import Percentile, Spread
 from quorumlab.sim_core.runs.slices import Where
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import OneAtATimeDesign, SampledDesign, TradeOffConfig

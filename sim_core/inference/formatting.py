@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from quorumlab.sim_core.results.intervals import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
+from quorumlab.sim_core.results.means.intervals import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
 from quorumlab.sim_core.text.messages import joined
 
 NEARLY_SYMMETRIC = 0.25

@@ -9,8 +9,8 @@ from quorumlab.sim_core.inference.bands import Bands
 from quorumlab.sim_core.inference.claims import Claim
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.formatting import percent, plain
-from quorumlab.sim_core.results.spans import span_notes
-from quorumlab.sim_core.results.uncertainty.ranges import FEWEST_DRAWS
+from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
+from quorumlab.sim_core.results.series.spans import span_notes
 
 MAX_CURVES = 3
 MAX_SPANS = 3

@@ -5,7 +5,7 @@ before. A decision depends on how the difference varies over the draws. For exam
 with the mean -3 and the standard deviation 5 is negative in 73 % of the draws. Its verdict is
 `uncertain`, however many draws there are. `_verdict` has the rule.
 
-A column has one value for each draw (`results/per_draw.py`), and `results/uncertainty` has the
+A column has one value for each draw (`results/means/per_draw.py`), and `results/uncertainty` has the
 mathematics. `Draws` also keeps the single runs, to separate the spread that the inputs cause from
 the spread that the model's own randomness causes.
 """
@@ -28,21 +28,21 @@ from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.formatting import percent
 from quorumlab.sim_core.inference.pairing import Key, mean_of, values_by_point
 from quorumlab.sim_core.inference.ranking import Ranking, Standing, missing_values
-from quorumlab.sim_core.inference.verdicts import Verdict, direction_of
-from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.per_draw import has_several_seeds
-from quorumlab.sim_core.results.records import RunRecord
-from quorumlab.sim_core.results.uncertainty.inputs import Influence, Information, Inputs
-from quorumlab.sim_core.results.uncertainty.ranges import (
+from quorumlab.sim_core.inference.uncertainty.inputs import Influence, Information, Inputs
+from quorumlab.sim_core.inference.uncertainty.ranges import (
     FEWEST_DRAWS,
     Spread,
     are_best,
-    central_range,
     chances_of_best,
     margin_of,
     spread_of,
     two_sources,
 )
+from quorumlab.sim_core.inference.verdicts import Verdict, direction_of
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.means.intervals import central_range
+from quorumlab.sim_core.results.means.per_draw import has_several_seeds
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 

@@ -36,9 +36,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values, is_constant, scale_of
-from quorumlab.sim_core.results.metric_columns import RunMetrics
-from quorumlab.sim_core.results.records import RunRecord
-from quorumlab.sim_core.results.survivors import LOST
+from quorumlab.sim_core.results.means.survivors import LOST
+from quorumlab.sim_core.results.records.metric_columns import RunMetrics
+from quorumlab.sim_core.results.records.record import RunRecord
 
 MIN_FOR_CORRELATION = 3
 Key = tuple[int, int]

@@ -23,20 +23,25 @@ from quorumlab.sim_core.inference.pairing import (
     RunValues,
     values_by_point,
 )
-from quorumlab.sim_core.results.chance import replicates_differ, uses_no_randomness
-from quorumlab.sim_core.results.courses import Course
-from quorumlab.sim_core.results.intervals import (
+from quorumlab.sim_core.results.means.intervals import (
     is_binary_metric,
 )
-from quorumlab.sim_core.results.measurements import (
+from quorumlab.sim_core.results.means.measurements import (
     PEAK,
     is_measured,
     per_measurement,
     resources_behind,
     shared_measurements,
 )
-from quorumlab.sim_core.results.records import RunRecord, meanings_of, metric_names, with_metrics
-from quorumlab.sim_core.results.run_warnings import are_copies
+from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
+from quorumlab.sim_core.results.records.courses import Course
+from quorumlab.sim_core.results.records.record import (
+    RunRecord,
+    meanings_of,
+    metric_names,
+    with_metrics,
+)
+from quorumlab.sim_core.results.records.run_warnings import are_copies
 from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed

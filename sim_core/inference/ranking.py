@@ -48,7 +48,7 @@ from quorumlab.sim_core.inference.formatting import apart, first_few, percent, s
 from quorumlab.sim_core.inference.pairing import mean_of, sample
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.results.events import is_constant
-from quorumlab.sim_core.results.intervals import with_margin
+from quorumlab.sim_core.results.means.intervals import with_margin
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
 
 MIN_POINTS = 3

@@ -18,8 +18,8 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.intervals import Samples, t_quantile
-from quorumlab.sim_core.results.running_sums import Flags
+from quorumlab.sim_core.results.means.intervals import Samples, t_quantile
+from quorumlab.sim_core.results.series.running_sums import Flags
 
 
 class Pairs(NamedTuple):

@@ -49,22 +49,22 @@ from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking, rank_point
 from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.inference.uncertainty.ranges import Percentile, percentile_of
 from quorumlab.sim_core.inference.verdicts import (
     EXPLAINED,
     Verdict,
 )
-from quorumlab.sim_core.results.intervals import (
+from quorumlab.sim_core.results.means.intervals import (
     point_intervals,
 )
-from quorumlab.sim_core.results.measurements import (
+from quorumlab.sim_core.results.means.measurements import (
     per_measurement,
 )
-from quorumlab.sim_core.results.outcomes import suggestions
-from quorumlab.sim_core.results.per_draw import per_draw
-from quorumlab.sim_core.results.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.results.run_warnings import run_warnings
-from quorumlab.sim_core.results.uncertainty.ranges import Percentile, percentile_of
-from quorumlab.sim_core.results.unreached import with_unreached_as_infinite
+from quorumlab.sim_core.results.means.per_draw import per_draw
+from quorumlab.sim_core.results.outcomes.choice import suggestions
+from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
 from quorumlab.sim_core.text.messages import expect_known
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from quorumlab.sim_core.results.intervals import Interval, interval
+from quorumlab.sim_core.results.means.intervals import Interval, interval
 
 MIN_RANGE = 2
 """The largest size must be at least this many times the smallest."""

@@ -13,12 +13,12 @@ from quorumlab.sim_core.inference.comparison import by_p_value
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.results.curves import series_behind
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records import RunRecord, meanings_of
-from quorumlab.sim_core.results.series import length_of, series_of, stored_series
-from quorumlab.sim_core.results.spans import Spans
-from quorumlab.sim_core.results.survivors import runs_of_whole_points
+from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.series.curves import series_behind
+from quorumlab.sim_core.results.series.spans import Spans
+from quorumlab.sim_core.results.series.stored_series import length_of, series_of, stored_series
 from quorumlab.sim_core.settings.experiment import TimeConfig
 
 MAX_SERIES = 3

@@ -15,15 +15,15 @@ from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.formatting import first_few, percent, plain, some
 from quorumlab.sim_core.inference.over_draws import complete_draws
 from quorumlab.sim_core.inference.pairing import mean_of
-from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.intervals import to_precision
-from quorumlab.sim_core.results.uncertainty.frontier import (
+from quorumlab.sim_core.inference.uncertainty.frontier import (
     Option,
     by_price,
     options_of,
     price_interval,
     usual_prices,
 )
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.means.intervals import to_precision
 
 MAX_DOMINATED = 2
 MAX_STEPS = 4

@@ -13,8 +13,8 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.records.run_warnings import last_value_doubts
 from quorumlab.sim_core.results.results import ExperimentResults, collect_results
-from quorumlab.sim_core.results.run_warnings import last_value_doubts
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.doubts import UNFINISHED, Doubt
 

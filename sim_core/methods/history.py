@@ -10,7 +10,7 @@ from typing import Any
 
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults, collect_results
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn

@@ -17,7 +17,7 @@ from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 
 
 class Questions:

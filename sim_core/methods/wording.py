@@ -8,8 +8,8 @@ from dataclasses import replace
 from pathlib import PurePath
 
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.chance import uses_no_randomness
-from quorumlab.sim_core.results.run_warnings import limitations
+from quorumlab.sim_core.results.records.chance import uses_no_randomness
+from quorumlab.sim_core.results.records.run_warnings import limitations
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import factors_in_words, span_of
 from quorumlab.sim_core.text.doubts import Doubt

@@ -14,8 +14,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from quorumlab.sim_core.results.categories import category_names
-from quorumlab.sim_core.results.records import RunRecord, metric_names
+from quorumlab.sim_core.results.records.categories import category_names
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.runs.point_values import flatten, plain_name, short_names
 from quorumlab.sim_core.runs.slices import PART
 

@@ -7,17 +7,18 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.results.frames import runs_frame, steps_frame, with_settings
-from quorumlab.sim_core.results.intervals import (
+from quorumlab.sim_core.results.frame import runs_frame
+from quorumlab.sim_core.results.means.intervals import (
     Interval,
     point_intervals,
     shown_metrics,
 )
-from quorumlab.sim_core.results.records import RunRecord, meanings_of, records_where
-from quorumlab.sim_core.results.run_warnings import run_doubts
-from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, records_where
+from quorumlab.sim_core.results.records.run_warnings import run_doubts
+from quorumlab.sim_core.results.records.units import Units
+from quorumlab.sim_core.results.series.steps import steps_frame, with_settings
 from quorumlab.sim_core.results.stored_runs import Execution, run_records
-from quorumlab.sim_core.results.units import Units
 from quorumlab.sim_core.runs.slices import Where
 from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.text.doubts import Doubt

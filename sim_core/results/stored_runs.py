@@ -27,15 +27,16 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed, is_factor
 from quorumlab.sim_core.model_interface.simulation import Metrics
-from quorumlab.sim_core.results.courses import Course
-from quorumlab.sim_core.results.measurements import resources_behind
-from quorumlab.sim_core.results.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.results.named_outcomes import with_named_outcomes
-from quorumlab.sim_core.results.records import PointOrigin, RunRecord
-from quorumlab.sim_core.results.run_formulas import arithmetic_in
-from quorumlab.sim_core.results.series import with_courses, with_expressions
-from quorumlab.sim_core.results.state_counts import with_all_states
-from quorumlab.sim_core.results.units import UNITS, Scales, Units, common_units, converted
+from quorumlab.sim_core.results.means.measurements import resources_behind
+from quorumlab.sim_core.results.outcomes.expressions import with_expressions
+from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in
+from quorumlab.sim_core.results.outcomes.named import with_named_outcomes
+from quorumlab.sim_core.results.records.courses import Course
+from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
+from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord
+from quorumlab.sim_core.results.records.state_counts import with_all_states
+from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
+from quorumlab.sim_core.results.series.stored_series import with_courses
 from quorumlab.sim_core.runs.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State

@@ -5,7 +5,7 @@
       attack rate: recovered / parameters.size
 
 A value is a formula (`metrics/arithmetic.py`), which may end in a direction. This module checks what can be
-checked without runs. `results/named_outcomes.py` computes the values.
+checked without runs. `results/outcomes/named.py` computes the values.
 """
 
 from __future__ import annotations

@@ -15,8 +15,8 @@ import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_interface.simulation import Metrics
-from quorumlab.sim_core.results.outcomes import with_outcomes
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.outcomes.choice import with_outcomes
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
     parse_expression,

@@ -22,10 +22,10 @@ from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import method_of, narrator_of, planner_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.named_outcomes import expect_outcomes
-from quorumlab.sim_core.results.records import metric_names
-from quorumlab.sim_core.results.run_formulas import uses_length
-from quorumlab.sim_core.results.series import expect_named
+from quorumlab.sim_core.results.outcomes.expressions import expect_named
+from quorumlab.sim_core.results.outcomes.formulas import uses_length
+from quorumlab.sim_core.results.outcomes.named import expect_outcomes
+from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State

@@ -18,7 +18,7 @@ from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.results.records import NO_ORIGIN, RunRecord, meanings_of
+from quorumlab.sim_core.results.records.record import NO_ORIGIN, RunRecord, meanings_of
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.history.changes import Changes

@@ -20,14 +20,14 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records import (
+from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
+from quorumlab.sim_core.results.records.record import (
     RunRecord,
     meanings_of,
     metric_names,
     settings_by_label,
 )
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.slices import Where, is_in_slice

@@ -21,7 +21,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session

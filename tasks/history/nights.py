@@ -34,10 +34,10 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.results.run_warnings import run_warnings
-from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome

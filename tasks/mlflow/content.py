@@ -21,11 +21,12 @@ from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.frames import StepsOf, runs_frame
-from quorumlab.sim_core.results.intervals import Interval
-from quorumlab.sim_core.results.records import RunRecord, metric_names
+from quorumlab.sim_core.results.frame import runs_frame
+from quorumlab.sim_core.results.means.intervals import Interval
+from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.survivors import runs_of_whole_points
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, mlflow_keys

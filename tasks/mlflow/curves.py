@@ -11,11 +11,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.frames import StepsOf
-from quorumlab.sim_core.results.intervals import CONFIDENCE
-from quorumlab.sim_core.results.records import RunRecord, meanings_of
-from quorumlab.sim_core.results.running_sums import Curve, RunningSums
-from quorumlab.sim_core.results.spans import mean_samples
+from quorumlab.sim_core.results.means.intervals import CONFIDENCE
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
+from quorumlab.sim_core.results.series.spans import mean_samples
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.text.escaping import mlflow_keys
 from quorumlab.tasks.mlflow.names import BOUNDS
 from quorumlab.tasks.monitoring.sampling import read_resources
@@ -64,7 +64,7 @@ def mean_curves(
         groups: The runs to average, one sequence per group.
         rows: The maximum number of values in a curve.
     """
-    from quorumlab.sim_core.results.curves import short_curves, sum_groups  # imports pandas
+    from quorumlab.sim_core.results.series.curves import short_curves, sum_groups  # imports pandas
 
     meanings = meanings_of(record for group in groups for record in group)
     keys: dict[int, dict[str, str]] = {}

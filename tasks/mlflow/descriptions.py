@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from urllib.parse import quote
 
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import shortened, without_logins

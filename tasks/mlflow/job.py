@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.results.frames import StepsOf
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.content import Content, contents_of
 from quorumlab.tasks.outcome import Outcome

@@ -29,7 +29,7 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.slices import PART
 from quorumlab.sim_core.settings.metrics.expressions import (

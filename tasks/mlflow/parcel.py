@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from quorumlab.sim_core.ledger.run_queries import parts_of
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 
 
 @dataclass(frozen=True)

@@ -17,8 +17,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.results.records import RunRecord
-from quorumlab.sim_core.results.run_tables import Part, RunTables, table_names
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.tables.run_tables import Part, RunTables, table_names
 from quorumlab.sim_core.runs.records.arrow import as_parquet
 from quorumlab.sim_core.runs.records.stored import TABLES, table_file
 from quorumlab.sim_core.runs.run_row import State

@@ -9,7 +9,7 @@ from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import Cited, equations, span_of
 from quorumlab.sim_core.text.messages import MAX_NAMED

@@ -6,7 +6,7 @@ import base64
 from collections.abc import Sequence
 
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.report.templates import template
 

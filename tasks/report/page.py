@@ -31,7 +31,7 @@ from quorumlab.sim_core.inference.explanations import (
 )
 from quorumlab.sim_core.inference.factors import point_results
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig

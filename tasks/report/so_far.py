@@ -18,7 +18,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.conclusion import stored_findings
-from quorumlab.sim_core.results.frames import steps_in_parts
+from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace

@@ -20,9 +20,9 @@ import pytest
 
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_interface.simulation import Progress
+from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.results.series import with_courses
-from quorumlab.sim_core.results.stored_outcomes import with_stored_outcomes
+from quorumlab.sim_core.results.series.stored_series import with_courses
 from tests.support.commands.inline import call
 from tests.support.own_models.scripted_model import install
 

@@ -27,12 +27,12 @@ from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.frames import steps_in_parts
-from quorumlab.sim_core.results.named_outcomes import shared_outcomes
-from quorumlab.sim_core.results.records import RunRecord, records_where
+from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
+from quorumlab.sim_core.results.outcomes.named import shared_outcomes
+from quorumlab.sim_core.results.records.record import RunRecord, records_where
+from quorumlab.sim_core.results.records.run_warnings import run_doubts
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.results.run_warnings import run_doubts
-from quorumlab.sim_core.results.series import expect_named, with_expressions
+from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.slices import Where
 from quorumlab.sim_core.settings.design import TradeOffConfig
@@ -279,7 +279,7 @@ def with_tables(
     """
     if group is None and not any("." in metric or "=" in metric for metric in metrics):
         return metrics, []
-    from quorumlab.sim_core.results.table_metrics import TableMetrics  # imports pandas
+    from quorumlab.sim_core.results.tables.table_metrics import TableMetrics  # imports pandas
 
     runs = [r for name in names for r in collect_results(ledger, name, with_series=False).records]
     tables = TableMetrics(ledger.workspace, runs)

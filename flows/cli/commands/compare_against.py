@@ -19,10 +19,10 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.outcomes.expressions import expect_named
+from quorumlab.sim_core.results.records.record import metric_names
+from quorumlab.sim_core.results.records.run_warnings import run_doubts
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.results.run_warnings import run_doubts
-from quorumlab.sim_core.results.series import expect_named
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.settings.metrics.meanings import directed

@@ -16,6 +16,7 @@ from quorumlab.flows.speed.estimates.sampling import try_points
 from quorumlab.flows.speed.estimates.storage import measure_storage
 from quorumlab.flows.speed.estimates.totals import Totals, estimate
 from quorumlab.flows.speed.estimates.trial import TriedRun
+from quorumlab.sim_core.inference.uncertainty.inputs import column_in_words, factor_in_words
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import narrator_of, planner_of
@@ -23,7 +24,6 @@ from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.results.uncertainty.inputs import column_in_words, factor_in_words
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.settings import ExecutorConfig, ExperimentConfig

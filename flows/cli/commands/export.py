@@ -24,8 +24,9 @@ from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_process.protocol import valid_json
-from quorumlab.sim_core.results.frames import runs_frame, steps_in_parts
+from quorumlab.sim_core.results.frame import runs_frame
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
@@ -81,7 +82,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
 def _write_files(
     place: Workspace, ledger: Ledger, experiment: Experiment, target: Path, console: Console
 ) -> None:
-    from quorumlab.sim_core.results.steps_file import write_steps  # imports pandas
+    from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
     from quorumlab.tasks.report.data_sets import export_tables
 
     name = experiment.name

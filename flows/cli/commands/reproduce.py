@@ -54,8 +54,8 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.methods.conclusion import stored_findings
-from quorumlab.sim_core.results.frames import steps_in_parts
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.same_run import Agreement
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace

@@ -15,8 +15,8 @@ from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.results.series import expect_named
 from quorumlab.sim_core.text.escaping import for_json
 
 

@@ -21,11 +21,11 @@ from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.inference.factors import PointResult
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.results.curves import series_behind
-from quorumlab.sim_core.results.frames import StepsOf
-from quorumlab.sim_core.results.interventions import change_steps
-from quorumlab.sim_core.results.records import RunRecord, metric_names
-from quorumlab.sim_core.results.spans import mean_samples
+from quorumlab.sim_core.results.records.interventions import change_steps
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.series.curves import series_behind
+from quorumlab.sim_core.results.series.spans import mean_samples
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.system.machine.operating_system import allowed_processors
 from quorumlab.sim_core.text.escaping import for_file

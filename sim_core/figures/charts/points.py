@@ -17,8 +17,8 @@ from quorumlab.sim_core.inference.comparison import Comparison, most_significant
 from quorumlab.sim_core.inference.explanations import ranking_rows, short_verdict
 from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.per_draw import per_draw
-from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.results.means.per_draw import per_draw
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 
 MAX_POINTS = 40

@@ -29,7 +29,7 @@ from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import group_codes
-from quorumlab.sim_core.results.curves import series_behind
+from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.text.escaping import printable
 

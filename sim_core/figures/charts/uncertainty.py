@@ -14,8 +14,8 @@ from quorumlab.sim_core.figures.tables.axes import metric_label
 from quorumlab.sim_core.inference.bands import Bands
 from quorumlab.sim_core.inference.formatting import percent, plain
 from quorumlab.sim_core.inference.tornado import Tornado
-from quorumlab.sim_core.results.spans import span_notes
-from quorumlab.sim_core.results.uncertainty.inputs import Influence, Information
+from quorumlab.sim_core.inference.uncertainty.inputs import Influence, Information
+from quorumlab.sim_core.results.series.spans import span_notes
 from quorumlab.sim_core.settings.metrics.meanings import Metric
 
 ROW = 24

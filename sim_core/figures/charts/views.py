@@ -54,7 +54,7 @@ from quorumlab.sim_core.figures.tables.wording import titled_layout
 from quorumlab.sim_core.inference.sweeps.effect import MAX_CURVES
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import varying_axes
-from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.text.escaping import for_json, printable
 from quorumlab.sim_core.text.math_titles import as_plain
 

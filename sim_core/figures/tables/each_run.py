@@ -29,10 +29,10 @@ from quorumlab.sim_core.figures.tables.table import (
     steps_per_curve,
 )
 from quorumlab.sim_core.inference.ratios import divided
-from quorumlab.sim_core.results.aligned_runs import AlignedRuns, Batch, with_values
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.measurements import per_measurement
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.means.measurements import per_measurement
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, Batch, with_values
 
 MAX_DOTS = 20_000
 MAX_LINES = 1_000

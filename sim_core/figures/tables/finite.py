@@ -16,7 +16,7 @@ from numpy.typing import ArrayLike
 
 from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
 from quorumlab.sim_core.figures.tables.table import FigureTable
-from quorumlab.sim_core.results.running_sums import Flags
+from quorumlab.sim_core.results.series.running_sums import Flags
 
 MARKS = (("value",), ("x",), ("trend",), ("low", "high"), ("q1", "q3"), ("x_low", "x_high"))
 """The columns of each mark. An error bar or a band needs both its ends."""

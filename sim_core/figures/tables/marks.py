@@ -26,8 +26,8 @@ from quorumlab.sim_core.figures.tables.values import formula_of
 from quorumlab.sim_core.inference.estimates import Estimate
 from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.run_formulas import setting_of
-from quorumlab.sim_core.results.running_sums import Flags
+from quorumlab.sim_core.results.outcomes.formulas import setting_of
+from quorumlab.sim_core.results.series.running_sums import Flags
 from quorumlab.sim_core.runs.point_values import plain_name
 
 Numbers = dict[str, Values]

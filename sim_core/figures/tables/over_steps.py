@@ -44,15 +44,15 @@ from quorumlab.sim_core.figures.tables.values import formula_of, is_fixed_settin
 from quorumlab.sim_core.figures.tables.wording import values_axis, with_asked_ends
 from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.stored_bands import MAX_VALUES
-from quorumlab.sim_core.results.aligned_runs import AlignedRuns, with_values
-from quorumlab.sim_core.results.chance import uses_no_randomness
-from quorumlab.sim_core.results.clock_times import ClockTimes
-from quorumlab.sim_core.results.curves import CARRIED
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.frames import without_settings
-from quorumlab.sim_core.results.intervals import Samples
-from quorumlab.sim_core.results.run_formulas import is_numeric_setting
-from quorumlab.sim_core.results.series_outcomes import LIKE_A_TIME
+from quorumlab.sim_core.results.means.intervals import Samples
+from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
+from quorumlab.sim_core.results.outcomes.proposals import LIKE_A_TIME
+from quorumlab.sim_core.results.records.chance import uses_no_randomness
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, with_values
+from quorumlab.sim_core.results.series.clock_times import ClockTimes
+from quorumlab.sim_core.results.series.curves import CARRIED
+from quorumlab.sim_core.results.series.steps import without_settings
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.names import COLUMNS
 from quorumlab.sim_core.text.messages import expect_known

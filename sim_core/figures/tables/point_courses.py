@@ -33,13 +33,13 @@ from quorumlab.sim_core.figures.tables.values import evaluated
 from quorumlab.sim_core.inference.bands import LEVELS
 from quorumlab.sim_core.inference.estimates import Estimate, percentiles_of, relative
 from quorumlab.sim_core.inference.ratios import Pairs, divided, ratios_of
-from quorumlab.sim_core.results.aligned_runs import AlignedRuns, Batch
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.intervals import Samples
-from quorumlab.sim_core.results.per_draw import has_several_seeds
-from quorumlab.sim_core.results.records import RunRecord
-from quorumlab.sim_core.results.run_formulas import setting_of
-from quorumlab.sim_core.results.running_sums import Curve, RunningSums
+from quorumlab.sim_core.results.means.intervals import Samples
+from quorumlab.sim_core.results.means.per_draw import has_several_seeds
+from quorumlab.sim_core.results.outcomes.formulas import setting_of
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, Batch
+from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula
 
@@ -254,7 +254,7 @@ class _Reader:
         *,
         counts_draws: bool,
     ) -> None:
-        """With `counts_draws`, the seeds of one draw count as one run, as in `results/per_draw.py`."""
+        """With `counts_draws`, the seeds of one draw count as one run, as in `results/means/per_draw.py`."""
         self._runs = runs
         self._courses = courses
         is_by_draw = counts_draws and has_several_seeds(records)

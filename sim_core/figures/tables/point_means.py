@@ -1,6 +1,6 @@
 """The estimate of an entry at each cell, or its ratio to the control's estimate.
 
-Means and their intervals are those of the answer (`results/intervals.py`), and `inference/estimates.py`
+Means and their intervals are those of the answer (`results/means/intervals.py`), and `inference/estimates.py`
 computes the other estimators and error bars. Nothing is averaged here.
 """
 
@@ -23,10 +23,10 @@ from quorumlab.sim_core.figures.tables.wording import values_axis
 from quorumlab.sim_core.inference.estimates import relative
 from quorumlab.sim_core.inference.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.intervals import Interval, Samples
-from quorumlab.sim_core.results.measurements import per_measurement
-from quorumlab.sim_core.results.per_draw import per_draw
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.means.intervals import Interval, Samples
+from quorumlab.sim_core.results.means.measurements import per_measurement
+from quorumlab.sim_core.results.means.per_draw import per_draw
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED, State
 
 

@@ -14,16 +14,16 @@ from quorumlab.sim_core.inference.factors import PointResult, points_of
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.results.factor_names import names_of
-from quorumlab.sim_core.results.frames import StepsOf
-from quorumlab.sim_core.results.intervals import Interval, point_intervals
-from quorumlab.sim_core.results.records import (
+from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
+from quorumlab.sim_core.results.means.survivors import lost_runs
+from quorumlab.sim_core.results.records.record import (
     RunRecord,
     meanings_of,
     metric_names,
     settings_by_label,
 )
-from quorumlab.sim_core.results.series import series_of, stored_series
-from quorumlab.sim_core.results.survivors import lost_runs
+from quorumlab.sim_core.results.series.steps import StepsOf
+from quorumlab.sim_core.results.series.stored_series import series_of, stored_series
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.settings.metrics.meanings import Meanings

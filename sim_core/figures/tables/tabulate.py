@@ -26,10 +26,10 @@ from quorumlab.sim_core.figures.words import ROLES
 from quorumlab.sim_core.inference.estimates import Estimate
 from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
-from quorumlab.sim_core.results.curves import series_behind
-from quorumlab.sim_core.results.records import RunRecord, metric_names
-from quorumlab.sim_core.results.run_formulas import is_numeric_setting
-from quorumlab.sim_core.results.unreached import with_unreached_as_infinite
+from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
+from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.slices import factor_names, selected
 from quorumlab.sim_core.settings.figures import STEP, Figure

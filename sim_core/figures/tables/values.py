@@ -11,19 +11,24 @@ import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.table import Entry
-from quorumlab.sim_core.results.categories import category_names, shares_of_category
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.measurements import per_measurement
-from quorumlab.sim_core.results.records import RunRecord, meanings_of, metric_names, with_metrics
-from quorumlab.sim_core.results.run_formulas import (
+from quorumlab.sim_core.results.means.measurements import per_measurement
+from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
+from quorumlab.sim_core.results.outcomes.formulas import (
     expect_one_length,
     is_length_a_parameter,
     is_length_ambiguous,
     is_numeric_setting,
     with_formulas,
 )
-from quorumlab.sim_core.results.series import expect_named, with_expressions
-from quorumlab.sim_core.results.state_counts import count_names
+from quorumlab.sim_core.results.records.categories import category_names, shares_of_category
+from quorumlab.sim_core.results.records.record import (
+    RunRecord,
+    meanings_of,
+    metric_names,
+    with_metrics,
+)
+from quorumlab.sim_core.results.records.state_counts import count_names
 from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.settings.metrics.arithmetic import (
     Formula,

@@ -30,7 +30,7 @@ from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response, S
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.slices import claims_on, description_of
 from quorumlab.sim_core.inference.sweeps.thresholds import FLAT_PARTS
-from quorumlab.sim_core.results.courses import Pattern
+from quorumlab.sim_core.results.records.courses import Pattern
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, as_subject
 
 MAX_CLAUSES = 3

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any, NoReturn
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.inference.uncertainty.inputs import factor_in_words
 from quorumlab.sim_core.methods.calibration.method import CalibrationMethod
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.kind import Kind
@@ -13,8 +14,7 @@ from quorumlab.sim_core.methods.narrator import Narrator
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.model_interface.model import Note
-from quorumlab.sim_core.results.records import RunRecord
-from quorumlab.sim_core.results.uncertainty.inputs import factor_in_words
+from quorumlab.sim_core.results.records.record import RunRecord
 
 
 class CalibrationPlanner(Planner):

@@ -27,7 +27,7 @@ from quorumlab.sim_core.methods.calibration.stored import (
 )
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.methods.history import History, Round
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.calibrate import N_TRIAL_RUNS

@@ -16,14 +16,9 @@ from quorumlab.sim_core.methods.calibration.periods import Reader
 from quorumlab.sim_core.methods.calibration.result import calibration_of
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.methods.history import memory_of
-from quorumlab.sim_core.results.records import RunRecord
-from quorumlab.sim_core.results.series import (
-    expect_named,
-    length_of,
-    series_of,
-    stored_series,
-    with_expressions,
-)
+from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.series.stored_series import length_of, series_of, stored_series
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.calibrate import Observation

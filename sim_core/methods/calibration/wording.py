@@ -21,7 +21,7 @@ from quorumlab.sim_core.methods.calibration.findings import (
     short,
 )
 from quorumlab.sim_core.methods.wording import as_limitation
-from quorumlab.sim_core.results.frames import StepsOf
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import Cited, Sentence, factors_in_words, span_of
 from quorumlab.sim_core.text.escaping import csv_lines, mlflow_keys

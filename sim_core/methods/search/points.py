@@ -9,7 +9,7 @@ from typing import Any
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
 from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_of
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, only_following, with_derived
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at, with_given

@@ -18,10 +18,15 @@ from quorumlab.sim_core.methods.search.trials import (
     best_so_far,
     best_trial,
 )
-from quorumlab.sim_core.results.chance import uses_no_randomness
-from quorumlab.sim_core.results.intervals import Interval, in_words, interval, is_binary_metric
-from quorumlab.sim_core.results.records import RunRecord, meanings_of
-from quorumlab.sim_core.results.survivors import lost_runs
+from quorumlab.sim_core.results.means.intervals import (
+    Interval,
+    in_words,
+    interval,
+    is_binary_metric,
+)
+from quorumlab.sim_core.results.means.survivors import lost_runs
+from quorumlab.sim_core.results.records.chance import uses_no_randomness
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import under_own_names
 from quorumlab.sim_core.text.messages import counted

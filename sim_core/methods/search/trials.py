@@ -11,8 +11,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.inference.formatting import plain
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
-from quorumlab.sim_core.results.intervals import Interval, interval, is_binary_metric
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.means.intervals import Interval, interval, is_binary_metric
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metric_settings import CONSTRAINT
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed

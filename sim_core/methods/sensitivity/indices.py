@@ -20,7 +20,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.results.intervals import CONFIDENCE
+from quorumlab.sim_core.results.means.intervals import CONFIDENCE
 
 Floats = NDArray[np.float64]
 RESAMPLES = 1_000

@@ -13,8 +13,8 @@ from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
-from quorumlab.sim_core.results.frames import StepsOf
-from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.records.record import metric_names
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.doubts import Doubt

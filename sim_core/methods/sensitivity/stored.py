@@ -26,7 +26,7 @@ from quorumlab.sim_core.methods.sensitivity.indices import (
     split_variance,
 )
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
-from quorumlab.sim_core.results.records import RunRecord, metric_names
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.designs import Design, make_design

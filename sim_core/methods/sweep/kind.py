@@ -16,7 +16,7 @@ from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
-from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.metrics.meanings import directed

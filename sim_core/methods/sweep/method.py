@@ -24,9 +24,9 @@ from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.closer import closer_look
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
-from quorumlab.sim_core.results.frames import StepsOf
-from quorumlab.sim_core.results.records import metric_names
+from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign

@@ -10,9 +10,9 @@ from quorumlab.sim_core.answers.point_tables import settings_in_words
 from quorumlab.sim_core.inference.factors import factors_of_runs
 from quorumlab.sim_core.inference.formatting import percent, plain
 from quorumlab.sim_core.inference.statements import Answer, Statement
+from quorumlab.sim_core.inference.uncertainty.inputs import Inputs
+from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.uncertainty.inputs import Inputs
-from quorumlab.sim_core.results.uncertainty.ranges import FEWEST_DRAWS
 
 
 def ranges_of(results: ExperimentResults, metrics: Sequence[str]) -> Answer:

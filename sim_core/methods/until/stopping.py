@@ -23,9 +23,9 @@ from dataclasses import dataclass
 
 from quorumlab.sim_core.inference.selection import Race, Selection, race_of, select_best
 from quorumlab.sim_core.results.events import ROUNDING, are_many
-from quorumlab.sim_core.results.intervals import Interval, finished_metrics, interval
-from quorumlab.sim_core.results.metric_columns import RunMetrics
-from quorumlab.sim_core.results.records import RunRecord, meanings_of
+from quorumlab.sim_core.results.means.intervals import Interval, finished_metrics, interval
+from quorumlab.sim_core.results.records.metric_columns import RunMetrics
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.settings.design import UntilConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, directed
 

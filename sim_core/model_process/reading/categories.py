@@ -2,7 +2,7 @@
 
 A *category* is such a value of a whole run, as in `{"end": "consensus"}`. The last response has the
 categories apart from the metrics. So they enter neither the series nor the hash chain, and a run of
-an earlier release still replays to the same head. `results/categories.py` turns them into shares.
+an earlier release still replays to the same head. `results/records/categories.py` turns them into shares.
 
 A *state* is such a value of an agent. `StateCounts` gives a metric for each state:
 
@@ -15,7 +15,7 @@ A *state* is such a value of an agent. `StateCounts` gives a metric for each sta
 {'health.ill': 0.0, 'health.well': 3.0}
 
 All members of an enum are counted from the first step. A string is unknown until an agent has it, and
-the earlier steps may be stored by then. `results/state_counts.py` fills in those zeros.
+the earlier steps may be stored by then. `results/records/state_counts.py` fills in those zeros.
 
 Counts are series, so they do change the hash chain. They are therefore read only if the binding has
 the correction `states` (`user_models/binding/states.py`).

@@ -10,7 +10,7 @@ others. So a run stores only the keys that its counters had, and notes when it h
 >>> counters.found()
 {'people': {'names': ['people.well', 'people.dead'], 'steps': [[0, 3, 1]], 'at_end': False}}
 
-`results/state_counts.py` fills in the zeros when the runs are read. A step in which the counter was not
+`results/records/state_counts.py` fills in the zeros when the runs are read. A step in which the counter was not
 read, as between the collections of a Mesa model, stays without a value.
 
 A counter holds integers. A `defaultdict(int)` whose sums are divided in place holds means, and a missing mean

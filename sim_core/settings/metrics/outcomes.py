@@ -1,4 +1,4 @@
-"""An outcome: a number for each run that a modeller would report. `results/outcomes.py` chooses them."""
+"""An outcome: a number for each run that a modeller would report. `results/outcomes/choice.py` chooses them."""
 
 from __future__ import annotations
 

@@ -11,10 +11,10 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.means.survivors import LOST
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.units import UNITS, common_units
 from quorumlab.sim_core.results.stored_runs import run_records
-from quorumlab.sim_core.results.survivors import LOST
-from quorumlab.sim_core.results.units import UNITS, common_units
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, from_json

@@ -31,7 +31,8 @@ CORE = {
         answers figures figures.charts figures.tables inference inference.sweeps
         ledger ledger.earlier ledger.migrations methods methods.sweep model_interface
         model_process model_process.reading model_process.startup model_process.system
-        results results.uncertainty runs runs.records settings settings.metrics
+        inference.uncertainty results results.means results.outcomes results.records results.series
+        runs runs.records settings settings.metrics
         system system.folders system.machine text versions
         user_models user_models.binding user_models.binding.trials user_models.edits user_models.parameters
         user_models.process user_models.reuse user_models.running user_models.settings

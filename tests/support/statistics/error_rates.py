@@ -9,7 +9,7 @@ from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.methods.until.stopping import is_narrow
-from quorumlab.sim_core.results.intervals import interval
+from quorumlab.sim_core.results.means.intervals import interval
 from quorumlab.sim_core.settings.design import UntilConfig
 from tests.support.statistics.run_records import records
 

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 
 NETWORK = Meanings(METRICS)

@@ -17,7 +17,9 @@ from quorumlab.sim_core.ledger import engine, experiments, run_queries, selectio
 from quorumlab.sim_core.ledger import series as stored_series
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.model_interface import registry
-from quorumlab.sim_core.results import frames, series, stored_runs
+from quorumlab.sim_core.results import stored_runs
+from quorumlab.sim_core.results.series import steps
+from quorumlab.sim_core.results.series import stored_series as series
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks import write_results as writing
 from quorumlab.tasks.compare import compare_points
@@ -42,7 +44,7 @@ PARTS = {
     verify: ["MAX_RUNS"],
     stored_runs: ["ROWS_AT_ONCE"],
     series: ["MOST_RUNS"],
-    frames: ["RUNS_AT_ONCE"],
+    steps: ["RUNS_AT_ONCE"],
     hashing: ["ITEMS_AT_ONCE"],
     json_files: ["ITEMS_AT_ONCE"],
     content: ["LINES_AT_ONCE"],

@@ -1,6 +1,6 @@
 """Refuse, before the runs, a formula in which a name could be a parameter or something else.
 
-In `tax * income` with `intervention.tax=0.3`, the name `tax` is ambiguous (`results/named_outcomes.py`),
+In `tax * income` with `intervention.tax=0.3`, the name `tax` is ambiguous (`results/outcomes/named.py`),
 unless the model reports a metric `tax`, which comes first. The same goes for a parameter `length` of a model
 with steps. Only a run shows the metrics, so a formula with such a name costs a trial of a few steps. If the trial fails, the check of the first runs refuses the formula.
 """

@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.model_interface import registry
-from quorumlab.sim_core.results.frames import steps_frame
+from quorumlab.sim_core.results.series.steps import steps_frame
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.settings import PostgresLedger

@@ -17,8 +17,8 @@ from quorumlab.sim_core.inference.explanations import ranking_rows
 from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.selection import Race, select_best
-from quorumlab.sim_core.results.courses import course_of
-from quorumlab.sim_core.results.intervals import point_intervals
+from quorumlab.sim_core.results.means.intervals import point_intervals
+from quorumlab.sim_core.results.records.courses import course_of
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.report.page import ReportData, write_report

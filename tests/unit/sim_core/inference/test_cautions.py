@@ -13,7 +13,7 @@ from quorumlab.sim_core.inference.explanations import explanations
 from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.intervals import in_words, interval
+from quorumlab.sim_core.results.means.intervals import in_words, interval
 from tests.support.statistics import sweeps
 from tests.support.statistics.error_rates import coverage
 from tests.support.statistics.run_records import records

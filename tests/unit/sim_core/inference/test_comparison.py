@@ -21,7 +21,7 @@ from quorumlab.sim_core.inference.differences import (
 )
 from quorumlab.sim_core.inference.formatting import percent
 from quorumlab.sim_core.inference.verdicts import Verdict, verdict_of
-from quorumlab.sim_core.results.intervals import Interval, in_words
+from quorumlab.sim_core.results.means.intervals import Interval, in_words
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 from tests.support.statistics.hall import both_tests
 

@@ -17,7 +17,7 @@ from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.findings import Question, Report
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from tests.support.statistics.run_records import record, records
 
 BASE = np.random.default_rng(1).normal(0.8, 0.05, 20)

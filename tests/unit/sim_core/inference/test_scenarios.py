@@ -11,7 +11,7 @@ from quorumlab.sim_core.figures.tables.tabulate import tables_of
 from quorumlab.sim_core.inference.answer import answer_of
 from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
-from quorumlab.sim_core.results.records import PointOrigin, records_where, settings_by_label
+from quorumlab.sim_core.results.records.record import PointOrigin, records_where, settings_by_label
 from quorumlab.sim_core.settings.figures import Figure
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
 

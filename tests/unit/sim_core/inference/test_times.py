@@ -9,7 +9,7 @@ from quorumlab import load
 from quorumlab.sim_core.inference.answer import answer_of
 from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.results.intervals import point_intervals
+from quorumlab.sim_core.results.means.intervals import point_intervals
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from tests.support.commands.inline import run_inline

@@ -9,7 +9,7 @@ import pytest
 from pydantic import ValidationError
 
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
-from quorumlab.sim_core.results.intervals import interval
+from quorumlab.sim_core.results.means.intervals import interval
 from quorumlab.sim_core.settings.design import UntilConfig
 from tests.support.statistics.run_records import record
 

@@ -12,10 +12,10 @@ from scipy import stats
 
 from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.results.frames import steps_frame
-from quorumlab.sim_core.results.intervals import interval, point_intervals
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.means.intervals import interval, point_intervals
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.results.series.steps import steps_frame
 from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
 from tests.support.statistics.run_records import record

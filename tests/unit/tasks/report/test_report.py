@@ -22,7 +22,7 @@ from quorumlab.sim_core.figures.charts.gallery import Gallery, render, resource_
 from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.results.records import RunRecord
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.tasks.report.origin import Origin
 from quorumlab.tasks.report.page import ReportData, write_report
 from quorumlab.tasks.report.templates import FOLDER

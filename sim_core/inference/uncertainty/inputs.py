@@ -1,0 +1,150 @@
+"""Measure the importance of each input: its share of the variance, and its value of information.
+
+Both come from regressing the results on one input at a time (Strong, Oakley and Brennan 2014), so
+they need no further runs, and allow inputs that are correlated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.results.events import Values, is_constant, scale_of
+from quorumlab.sim_core.results.means.intervals import central_range
+from quorumlab.sim_core.settings.factors import CENTRAL, Distribution, Factor, values_at
+from quorumlab.sim_core.text.messages import listed
+
+DRAWS_PER_KNOT = 50
+MAX_KNOTS = 6
+MAX_LEVELS = 8
+
+
+class Influence(NamedTuple):
+    """The inputs behind the variance of a difference, or of the only point's value."""
+
+    metric: str
+    point: str
+    baseline: str | None
+    shares: dict[str, float]
+    """The shares by key, the largest first. The remainder is due to interactions and chance."""
+
+
+class Information(NamedTuple):
+    """The expected gain from choosing the point after the inputs have been observed."""
+
+    metric: str
+    perfect: float
+    """With all inputs known: the expected value of perfect information."""
+    by_input: dict[str, float]
+    """With one input known, the largest first."""
+
+
+class Inputs:
+    """The input values of some draws, prepared for regressing the results of the same draws."""
+
+    def __init__(self, draws: Sequence[Mapping[str, Any]]) -> None:
+        """Prepare a regression for each input that varies."""
+        columns = {key: [drawn[key] for drawn in draws] for key in draws[0]}
+        varying = {
+            key: column
+            for key, column in columns.items()
+            if any(value != column[0] for value in column)
+        }
+        self._bases = {key: _basis(column) for key, column in varying.items()}
+
+    def shares(self, values: Values) -> dict[str, float]:
+        """Return the share of the variance that each input explains by itself."""
+        if is_constant(values):
+            return {}
+        centred = values / scale_of(values)
+        n = len(values)
+        centred = centred - centred.mean()
+        variance_shares = {}
+        for key, basis in self._bases.items():
+            explained = float(((basis.T @ centred) ** 2).sum() / (centred**2).sum())
+            n_columns = basis.shape[1]
+            # This is the adjusted R², since k columns would fit some of the variance by luck alone.
+            variance_shares[key] = max(0.0, 1 - (1 - explained) * (n - 1) / max(n - n_columns, 1))
+        return _largest_first(variance_shares)
+
+    def information(self, metric: str, scores: Values) -> Information:
+        """Return the value of information for picking the best score in `[points, draws]`."""
+        gains = scores - scores[scores.mean(axis=1).argmax()]
+        fitted = {key: gains @ basis @ basis.T for key, basis in self._bases.items()}
+        partial = {key: max(0.0, float(fit.max(axis=0).mean())) for key, fit in fitted.items()}
+        perfect = float(gains.max(axis=0).mean())
+        return Information(
+            metric,
+            perfect,
+            _largest_first({key: min(value, perfect) for key, value in partial.items()}),
+        )
+
+
+def _largest_first(values: Mapping[str, float]) -> dict[str, float]:
+    return dict(sorted(values.items(), key=lambda pair: -pair[1]))
+
+
+def _basis(column: Sequence[Any]) -> Values:
+    """Return an orthonormal basis `[draws, k]` for the regression on one input.
+
+    The basis spans the levels of a discrete input, or else a line and a spline in the ranks.
+    """
+    from scipy.linalg import orth
+
+    is_number = all(isinstance(value, int | float) for value in column)
+    levels, codes, counts = np.unique(
+        np.array(column if is_number else list(map(repr, column))),
+        return_inverse=True,
+        return_counts=True,
+    )
+    if not is_number or len(levels) <= MAX_LEVELS:
+        return np.asarray(orth(np.eye(len(levels))[codes]), dtype=np.float64)
+    values = np.array(column, dtype=np.float64) / scale_of(levels.astype(np.float64))
+    ranks = (np.cumsum(counts) - counts / 2)[codes] / len(column)
+    knots = np.linspace(0, 1, min(len(column) // DRAWS_PER_KNOT, MAX_KNOTS), endpoint=False)
+    line = (values - values.mean()) / values.std()
+    curves = [line**2, *(np.maximum(ranks - knot, 0) ** 2 for knot in knots)]
+    return np.asarray(
+        orth(np.column_stack([np.ones(len(column)), line, *curves])), dtype=np.float64
+    )
+
+
+def factor_in_words(factor: Factor) -> str:
+    """Describe the values that a factor takes.
+
+    >>> factor_in_words(Distribution(distribution="normal", mean=10, sd=1))
+    'normal, 95 % from 8.04 to 11.96'
+    """
+    if isinstance(factor, list):
+        return f"one of {listed(list(map(str, factor)))}"
+    low, high = values_at(factor, CENTRAL)
+    kind = getattr(
+        factor, "distribution", "log-uniform" if getattr(factor, "log", False) else "uniform"
+    )
+    if isinstance(factor, Distribution) and factor.is_cut:
+        kind = f"normal, cut off, which gives a mean of {factor.in_scipy().mean():.4g}"
+    return f"{kind}, {_between(low, high)}"
+
+
+def column_in_words(values: Sequence[Any]) -> str:
+    """Describe the values in one column of a table of draws."""
+    if not all(isinstance(value, int | float) for value in values):
+        return f"one of {listed(sorted(set(map(str, values))))} in the {len(values):,} rows"
+    return f"{_between(*central_range(np.array(values, np.float64)))} in the {len(values):,} rows"
+
+
+def _between(low: float, high: float) -> str:
+    digits = next(
+        (
+            n_digits
+            for n_digits in range(4, 12)
+            if f"{low:.{n_digits - 1}g}" != f"{high:.{n_digits - 1}g}"
+        ),
+        4,
+    )
+    texts = (
+        f"{end:,.0f}" if abs(end) >= 10**digits else f"{end:.{digits}g}" for end in (low, high)
+    )
+    return "95 % from {} to {}".format(*texts)

@@ -1,0 +1,321 @@
+"""Means with their confidence intervals, as numbers and as text."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.results.events import Values, are_events, scale_of, share_interval
+from quorumlab.sim_core.results.means.measurements import (
+    per_measurement,
+)
+from quorumlab.sim_core.results.means.per_draw import per_draw
+from quorumlab.sim_core.results.means.survivors import lost_runs
+from quorumlab.sim_core.results.records.categories import category_names
+from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
+from quorumlab.sim_core.results.records.metric_columns import RunMetrics
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
+
+CONFIDENCE = 0.95
+ROUNDING = 1e-9
+"""A half-width below this fraction of the mean is treated as rounding error."""
+MAX_DIGITS = 8
+# Numbers outside this range are written with an exponent.
+SMALLEST_PLAIN = 1e-6
+LARGEST_PLAIN = 1e15
+
+
+@dataclass(frozen=True)
+class Interval:
+    """A mean with its confidence interval. `n` counts only the defined values.
+
+    The mean is None if there are no values, or if they are only the survivors of failed runs.
+    """
+
+    n: int
+    mean: float | None
+    ci_low: float | None
+    ci_high: float | None
+    sd: float | None
+    range_low: float | None = None
+    """With uncertain inputs: the ends of the central 95 % of the draws."""
+    range_high: float | None = None
+
+    @property
+    def half_width(self) -> float | None:
+        """Half-width of the interval, or None with fewer than two values."""
+        if self.ci_low is None or self.ci_high is None:
+            return None
+        return self.ci_high / 2 - self.ci_low / 2
+
+
+def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -> Interval:
+    """Return mean, sd and the 95 % t interval of the values that are defined.
+
+    A metric that is 0 or 1 gets an exact interval. `is_binary` marks such a metric. By default, it
+    is inferred from the values. An infinite value makes the mean infinite, without an interval.
+
+    >>> found = interval([1.0, 2.0, 3.0, None])
+    >>> found.n, found.mean, round(found.ci_low, 3)
+    (3, 2.0, -0.484)
+    >>> interval([1.0, math.inf]).mean, interval([-math.inf, math.inf]).mean
+    (inf, None)
+    """
+    all_values = np.array(values, dtype=np.float64)
+    finite = all_values[np.isfinite(all_values)]
+    infinite = all_values[np.isinf(all_values)].tolist()
+    if infinite:
+        limit = infinite[0] if len(set(infinite)) == 1 else None
+        return Interval(finite.size + len(infinite), limit, None, None, None)
+    if finite.size == 0:
+        return Interval(0, None, None, None, None)
+    scale = scale_of(finite)
+    mean = float((finite / scale).mean()) * scale + 0.0
+    if finite.size == 1:
+        return Interval(1, mean, None, None, None)
+    sd = float((finite / scale).std(ddof=1)) * scale
+    if are_events(values) if is_binary is None else is_binary:
+        ends = share_interval(int(finite.sum()), finite.size, 1 - CONFIDENCE)
+        return Interval(int(finite.size), mean, *ends, sd)
+    half_width = float(t_quantile(finite.size)) * sd / math.sqrt(finite.size)
+    return Interval(int(finite.size), mean, mean - half_width, mean + half_width, sd)
+
+
+def t_quantile(n: int | Values) -> Values:
+    """Return the multiple of the standard error that gives the 95 % interval of `n` values."""
+    from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
+
+    return np.asarray(stdtrit(n - 1, (1 + CONFIDENCE) / 2))
+
+
+class Samples(NamedTuple):
+    """Many samples at once, such as those of a point at each step. All arrays have the same shape."""
+
+    n: Values
+    mean: Values
+    sd: Values
+
+    def ends(self, *, is_binary: bool) -> tuple[Values, Values]:
+        """Return the ends of each sample's `interval`, or NaN for fewer than two values.
+
+        >>> low, high = Samples(np.array([3.0]), np.array([2.0]), np.array([1.0])).ends(is_binary=False)
+        >>> low.round(3).tolist()
+        [-0.484]
+        """
+        if is_binary:
+            counts = zip((self.mean * self.n).tolist(), self.n.tolist(), strict=True)
+            ends = [
+                share_interval(round(k), int(n), 1 - CONFIDENCE) if n > 1 else (math.nan, math.nan)
+                for k, n in counts
+            ]
+            low, high = np.reshape(ends, (-1, 2)).T
+            return low, high
+        sizes, places = np.unique(np.maximum(self.n, 2), return_inverse=True)  # t is slow
+        half = t_quantile(sizes)[places] * self.sd / np.sqrt(sizes)[places]
+        return self.mean - half, self.mean + half
+
+
+def in_words(found: Interval | None) -> str:
+    """Return mean and half width of the interval for a table.
+
+    >>> in_words(Interval(3, 0.5, 0.4, 0.6, 0.05)), in_words(Interval(3, 1200.0, 1100.0, 1300.0, 9.0))
+    ('0.500 ± 0.100', '1,200 ± 100')
+    >>> in_words(Interval(3, 0.0004, 0.0002, 0.0006, 0.0001))
+    '0.0004 ± 0.0002'
+    """
+    if found is None or found.mean is None:
+        return "-"
+    if found.range_low is not None and found.range_high is not None:
+        return with_range(found.mean, found.range_low, found.range_high, found.half_width)
+    size = max(abs(found.mean), found.half_width or 0.0)
+    if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
+        margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
+        return f"{found.mean:.4g}{margin}"
+    half_width = found.half_width or 0.0
+    digits = 3 if abs(found.mean) < 10 and half_width < 1 else 1 if abs(found.mean) < 1000 else 0
+    smallest = half_width if half_width > ROUNDING * abs(found.mean) else abs(found.mean)
+    if smallest > 0:
+        digits = min(MAX_DIGITS, max(digits, -math.floor(math.log10(smallest))))
+    text = f"{found.mean:,.{digits}f}"
+    if found.ci_high is None:
+        return text
+    if abs(found.ci_high - found.mean - half_width) > ROUNDING * size:
+        return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
+    return f"{text} ± {half_width:,.{digits}f}"
+
+
+def with_range(mean: float, low: float, high: float, margin: float | None = None) -> str:
+    """Return a mean ± its margin of error, and its range.
+
+    Args:
+        mean: The mean.
+        low: The lower end of the range.
+        high: The upper end of the range.
+        margin: The mean's margin of error, if known.
+
+    >>> with_range(1234.5, 987.6, 1500.1, 26.1), with_range(0.5, 0.41234, 0.6), with_range(3, 3, 3)
+    ('1,234 ± 26 (988 to 1,500)', '0.500 (0.412 to 0.600)', '3')
+    """
+    centre, ends = mean_and_range(mean, low, high, margin)
+    return f"{centre} ({ends})" if ends else centre
+
+
+def mean_and_range(
+    mean: float, low: float, high: float, margin: float | None = None
+) -> tuple[str, str]:
+    """Return the two parts of `with_range`: the mean with its margin, and the range.
+
+    The range has three digits. It is an empty string if its width is within rounding error.
+
+    Args:
+        mean: The mean.
+        low: The lower end of the range.
+        high: The upper end of the range.
+        margin: The mean's margin of error, if known.
+    """
+    if high - low <= ROUNDING * abs(mean):
+        return with_margin(mean, margin) or f"{mean:,.6g}", ""
+    is_plain = high - low >= SMALLEST_PLAIN and max(abs(low), abs(high)) < LARGEST_PLAIN
+    form = f",.{max(0, 2 - math.floor(math.log10(high - low)))}f" if is_plain else ".4g"
+    return with_margin(mean, margin) or f"{mean:{form}}", f"{low:{form}} to {high:{form}}"
+
+
+def with_margin(mean: float, margin: float | None) -> str:
+    """Return a mean ± its margin to two digits, or an empty string if there is no margin.
+
+    >>> with_margin(0.07661, 0.03812), with_margin(44371.2, 1560.0), with_margin(3.0, 0.0)
+    ('0.077 ± 0.038', '44,400 ± 1,600', '')
+    """
+    if margin is None or not ROUNDING * abs(mean) < margin < math.inf:
+        return ""
+    return f"{to_precision(mean, margin)} ± {to_precision(margin, margin)}"
+
+
+def to_precision(value: float, margin: float) -> str:
+    """Format a number to the precision of the first two significant digits of a margin."""
+    if margin < SMALLEST_PLAIN or max(margin, abs(value)) >= LARGEST_PLAIN:
+        return f"{value:.2g}" if value == margin else f"{value:.4g}"
+    digits = 1 - math.floor(math.log10(margin))
+    return f"{round(value, digits) + 0.0:,.{max(digits, 0)}f}"
+
+
+def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
+    """Return a point's mean for a table, with the number of values if some runs have none.
+
+    >>> mean_cell({"a": interval([2.0, None]), "b": interval([2.0, 3.0])}, "a")
+    '2.000 (n=1)'
+    """
+    estimate = point.get(metric)
+    if (
+        estimate is not None
+        and estimate.mean is not None
+        and estimate.n < max(other.n for other in point.values())
+    ):
+        return f"{in_words(estimate)} (n={estimate.n})"
+    return in_words(estimate)
+
+
+def finished_metrics(
+    records: Sequence[RunRecord], labels: Sequence[str]
+) -> dict[str, list[RunMetrics]]:
+    """Return the metrics of each point's finished runs."""
+    finished: dict[str, list[RunMetrics]] = {label: [] for label in labels}
+    for record in records:
+        if record.state == State.FINISHED:
+            finished[record.label].append(record.metrics)
+    return finished
+
+
+def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
+    """Return whether a metric indicates an event: it is 0 or 1 in all runs, and is not a count.
+
+    A metric with the same value in all runs is a constant instead, if it is not a share and the
+    runs differ in other respects.
+    """
+    if not are_events(record.metrics.get(name) for record in records):
+        return False
+    meaning = meanings_of(records).of(name)
+    if meaning.is_count or uses_no_randomness(records):
+        return False
+    is_constant = len({record.metrics.get(name) for record in records} - {None}) == 1
+    peaks = (record.courses[name].peak for record in records if name in record.courses)
+    return (
+        meaning.is_share
+        or _is_of_category(records, name)
+        or not is_constant
+        or (are_events(peaks) and not replicates_differ(records))
+    )
+
+
+def _is_of_category(records: Sequence[RunRecord], name: str) -> bool:
+    """Return whether a name is a share such as `winner=red`, even if no run has that value."""
+    return "=" in name and any(
+        name.startswith(f"{category}=") for category in category_names(records)
+    )
+
+
+def point_intervals(
+    records: Sequence[RunRecord],
+    labels: Sequence[str],
+    names: Sequence[str] | None = None,
+    *,
+    of_survivors: bool = False,
+) -> list[dict[str, Interval]]:
+    """Return each point's intervals over its finished runs, for `names` or for all metrics.
+
+    A point that has lost runs gets no mean (`survivors.py`). Only a caller that marks such points
+    may ask for the means `of_survivors`.
+    """
+    lost = () if of_survivors else lost_runs(records)
+    has_draws = bool(records) and all(record.drawn for record in records)
+    names = metric_names(records) if names is None else names
+    records = per_draw(records)
+    all_finished = finished_metrics(records, labels)
+    points: list[dict[str, Interval]] = [{} for _ in all_finished]
+    for name in names:
+        measured_runs = per_measurement(records, name)
+        is_binary = is_binary_metric(measured_runs, name)
+        estimate = _with_range if has_draws and not is_binary else interval
+        finished = (
+            all_finished if measured_runs is records else finished_metrics(measured_runs, labels)
+        )
+        for point, (label, runs) in zip(points, finished.items(), strict=True):
+            found = estimate([metrics.get(name) for metrics in runs], is_binary=is_binary)
+            point[name] = Interval(found.n, None, None, None, None) if label in lost else found
+    return points
+
+
+def central_range(values: Values, alpha: float = 0.05) -> tuple[float, float]:
+    """Return the range that leaves out `alpha` of the values, half on each side."""
+    scale = scale_of(values)
+    low, high = np.quantile(values / scale, [alpha / 2, 1 - alpha / 2]).tolist()
+    return low * scale, high * scale
+
+
+def _with_range(values: Sequence[float | None], *, is_binary: bool | None) -> Interval:
+    estimate = interval(values, is_binary=is_binary)
+    if estimate.sd is None:
+        return estimate
+    all_values = np.array(values, dtype=np.float64)
+    low, high = central_range(all_values[np.isfinite(all_values)], 1 - CONFIDENCE)
+    return replace(estimate, range_low=low, range_high=high)
+
+
+def means_title(points: Sequence[Mapping[str, Interval]]) -> str:
+    """Return the title of a table of `mean_cell` values."""
+    has_ranges = any(
+        estimate.range_low is not None for point in points[:1] for estimate in point.values()
+    )
+    title = "Mean ± 95 % confidence interval"
+    return f"{title} (95 % range over the draws)" if has_ranges else title
+
+
+def shown_metrics(points: Sequence[Mapping[str, Interval]], meanings: Meanings) -> list[str]:
+    """Return the outcomes or main metrics that have values, for summary tables."""
+    return meanings.told(metric for point in points for metric in point if point[metric].n)

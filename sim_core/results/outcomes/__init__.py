@@ -1,0 +1,8 @@
+"""The numbers of a run that an answer is about, which are computed whenever runs are read.
+
+- `expressions` evaluates `max(ill)` on series and tables, and `formulas` evaluates `cases / size`.
+- `named` computes the outcomes that a study names.
+- `choice` chooses the outcomes if the study names none, among the `proposals` for each series.
+  `stored_choice` does so for the runs in the ledger.
+- `unreached` ranks the runs in which an event never came.
+"""

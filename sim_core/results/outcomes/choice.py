@@ -1,0 +1,466 @@
+"""Choose the outcomes of an answer: for each metric, the numbers that a modeller would report.
+
+A metric's name stands for its last value. For many metrics the last value is uninformative, so each
+metric gets *outcomes* that suit its behaviour in the runs (see `records/courses.py`):
+
+    behaviour of the metric                         its outcomes
+    it settles, accumulates or is reported once     its last value
+    it ends at the same value in all runs           its mean over the whole run
+    it keeps fluctuating                            mean and standard deviation of the second half
+    it rises and falls back                         height and time of its peak
+    it falls and recovers                           its lowest value, and the time of that value
+    it is a list of observations                    their mean and standard deviation
+    it is logged with the time of each event        its mean over time
+    it has a value for each agent                   their mean and standard deviation
+    it is missing in some runs of a point           the share of such runs, and its value elsewhere
+    it is a string or an enum                       the share of each value (`records/categories.py`)
+    runs end early                                  their length, and the share of such runs
+    it repeats a setting, or alone never changes    its value, as a minor outcome
+
+If the study names its outcomes (`named.py`), nothing is chosen, but one that is computed
+from settings alone, such as `load: arrivals / speed` for an axis, is minor. A metric keeps its last
+value as its outcome if a setting such as `experiment.until` names it, or if the model itself
+describes it. The other metrics are *open*, even if the user has given them a direction or a unit. A
+*minor* outcome is probably an input or a by-product. It is still tested, but cannot weaken the
+tests of the main outcomes.
+
+The choice never compares points, so it does not depend on the factors' effects. If it preferred the
+outcomes that depend most clearly on the factors, a metric that merely repeats a setting would
+always win. Moreover, the later tests would not keep their error rate, since their outcomes would
+have been selected by the result.
+
+`with_outcomes` takes three steps:
+
+1. `proposals.py` proposes expressions, from the courses of a sample of the runs.
+2. The caller's `evaluate` computes them for all runs, by the same code that serves `--metric`. For
+   runs in the ledger, that caller is `stored_choice.py`.
+3. `_Chooser.ordered` looks at the values. It drops useless proposals, adds the shares of missing
+   values and of early ends, and marks outcomes that repeat a setting or another outcome as minor.
+
+The result is a copy of the runs that only the answer uses, so that files such as runs.parquet keep
+their columns. Nothing is stored in the ledger.
+
+Outcomes keep the model's order: the first outcome of each metric, then the additional ones.
+Outcomes that do not depend on the seed follow, because they are usually derived from settings. They
+are still tested and plotted. Minor outcomes come last. The order matters, since later outcomes get
+a smaller share of the error rate (`holm_with_priority`).
+
+For example, a model reports `ill` and `recovered` in an outbreak. Its outcomes are `max(ill)`,
+`recovered` and `argmax(ill)`.
+
+`length` includes the runs that reach the step limit. A mean over only the other runs would be
+undefined at some points, and would seem to fall where few runs end.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain, compress
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.results.events import Values, are_events
+from quorumlab.sim_core.results.outcomes.named import outcomes_of_settings
+from quorumlab.sim_core.results.outcomes.proposals import Proposal, Proposer
+from quorumlab.sim_core.results.records.categories import codes, share_outcomes
+from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.results.records.state_counts import summaries_of_codes
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.metrics.expressions import (
+    LENGTH,
+    MISSING,
+    Threshold,
+    parse_threshold,
+)
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
+from quorumlab.sim_core.settings.metrics.names import PREFIX
+from quorumlab.sim_core.settings.metrics.outcomes import SETTING, Outcome, Statistic
+
+Evaluate = Callable[[Sequence[str]], Sequence[Mapping[str, float | None]]]
+"""Returns each run's values of some expressions, omitting those that cannot be evaluated."""
+NOTABLE = 0.05
+"""The minimum share of runs without a value that gets an outcome. Less only gets a caution."""
+BEFORE_LENGTH = 4
+"""At most this many outcomes precede the run length, which has no place in the model's order."""
+EXTREMES = (".min", ".max")
+
+
+def with_outcomes(
+    runs: Sequence[RunRecord],
+    evaluate: Evaluate,
+    named_by_us: Collection[str] = (LENGTH,),
+    kept: Sequence[Outcome] = (),
+) -> list[RunRecord]:
+    """Return the runs with the outcomes' values in their `metrics`, and their list in `meanings`.
+
+    To compare two experiments, pass the runs of both, so that they get the same outcomes.
+
+    Args:
+        runs: The runs.
+        evaluate: Computes the proposed expressions for all runs.
+        named_by_us: The metrics that quorumlab has put into `Meanings.named`. These stay open,
+            unlike the metrics that the user has put there.
+        kept: The outcomes of an earlier choice. They come first, regardless of how the runs behave
+            now.
+    """
+    meanings = meanings_of(runs)
+    known = metric_names(runs)
+    finished = [run for run in runs if run.state == State.FINISHED]
+    if meanings.defined:
+        return _with_chosen(runs, [run.metrics for run in runs], outcomes=_given(runs))
+    metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
+    coded = codes(finished) | summaries_of_codes(finished)
+    metrics = [name for name in metrics if name not in coded or meanings.is_asked_for(name)]
+    shares = {outcome.name: Proposal([outcome], []) for outcome in share_outcomes(finished)}
+    if LENGTH not in known and any(_have_unequal_ends(finished, metric) for metric in metrics):
+        metrics = [*metrics, LENGTH]
+        named_by_us = [*named_by_us, LENGTH]
+    chooser = _Chooser(finished, meanings, metrics, named_by_us)
+    if not finished or not (shares or coded or any(map(chooser.is_open, metrics))):
+        return list(runs)
+    proposals = {metric: chooser.proposal(metric) for metric in metrics} | shares
+    names = [
+        outcome.name
+        for proposal in proposals.values()
+        for outcome in (*proposal.first, *proposal.further)
+    ]
+    values = [run.metrics for run in runs]
+    names += [outcome.name for outcome in kept]
+    wanted = [name for name in dict.fromkeys(names) if name not in known]
+    if wanted:
+        columns = MetricColumns()
+        pairs = zip(values, evaluate(wanted), strict=True)
+        values = [columns.add({**stored, **evaluated}) for stored, evaluated in pairs]
+    table = _Table(finished, list(compress(values, (run.state == State.FINISHED for run in runs))))
+    if LENGTH not in known and LENGTH in proposals and len({*table.values(LENGTH)}) == 1:
+        del proposals[LENGTH]  # a series has ended early, but its run has not
+    outcomes = chooser.ordered(proposals, table)
+    kept_outcomes = {outcome.name: outcome for outcome in kept if outcome.name in table.names}
+    outcomes = [
+        *kept_outcomes.values(),
+        *(outcome for outcome in outcomes if outcome.name not in kept_outcomes),
+    ]
+    return _with_chosen(
+        runs,
+        map(table.with_events, runs, values),
+        outcomes=tuple(outcomes),
+        added=tuple(name for name in table.names if name not in known),
+        notes=tuple(chooser.notes(outcomes)),
+    )
+
+
+def _given(runs: Sequence[RunRecord]) -> tuple[Outcome, ...]:
+    """Return the outcomes that the study names. Those that only rescale settings come last."""
+    known = metric_names(runs)
+    given = [Outcome(name, name, is_given=True) for name in meanings_of(runs).defined]
+    given = [outcome for outcome in given if outcome.name in known]
+    rescaled = outcomes_of_settings(runs)
+    results = [outcome for outcome in given if outcome.name not in rescaled]
+    minor = [
+        outcome._replace(is_minor=True, repeats=SETTING)
+        for outcome in given
+        if outcome.name in rescaled
+    ]
+    return (*results, *minor) if results else tuple(given)
+
+
+def _with_chosen(
+    runs: Sequence[RunRecord], metrics: Iterable[RunMetrics], **chosen: Any
+) -> list[RunRecord]:
+    """Return the runs with new metrics, and with the `chosen` fields set in their meanings."""
+    # The runs of each experiment share their descriptions, such as units, and keep them.
+    distinct = {id(run.meanings): run.meanings for run in runs}
+    meanings = {key: replace(original, **chosen) for key, original in distinct.items()}
+    return [
+        replace(run, metrics=run_metrics, meanings=meanings[id(run.meanings)])
+        for run, run_metrics in zip(runs, metrics, strict=True)
+    ]
+
+
+def _have_unequal_ends(runs: Sequence[RunRecord], metric: str) -> bool:
+    """Return whether the runs of another program's table end at different steps."""
+    return len({run.courses[metric].end for run in runs if metric in run.courses}) > 1
+
+
+def suggestions(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[Outcome]:
+    """Yield a better outcome for each metric that is a last value only because it was named."""
+    meanings = meanings_of(runs)
+    described = {metric for run in runs for metric in run.courses}
+    chooser = _Chooser([run for run in runs if run.state == State.FINISHED], meanings)
+    for metric in metrics:
+        outcome = meanings.outcome(metric)
+        if metric in described and (outcome is None or outcome.is_given):
+            first = chooser.series.proposal(metric).first[0]
+            if first.name not in metrics:
+                yield first
+
+
+class _Table:
+    """The values of the finished runs."""
+
+    def __init__(self, runs: Sequence[RunRecord], metrics: Sequence[RunMetrics]) -> None:
+        self.runs = runs
+        self.metrics = metrics
+        self.names = dict.fromkeys(chain.from_iterable(metrics))
+        self._events: dict[str, Threshold] = {}
+        self._values: dict[str, Values] = {}
+        self._columns = MetricColumns()
+
+    def values(self, name: str) -> Values:
+        """Return a value for each run, with NaN for a missing one."""
+        if name not in self._values:
+            event = self._events.get(name)
+            if event:
+                run_values = [event.evaluate(metrics.get(event.metric)) for metrics in self.metrics]
+            else:
+                run_values = [metrics.get(name) for metrics in self.metrics]
+            self._values[name] = np.array(run_values, dtype=np.float64)
+        return self._values[name]
+
+    def add_event(self, name: str) -> str:
+        """Add a metric that is derived from another, such as `length<100`, and return its name."""
+        event = parse_threshold(name)
+        assert event is not None
+        self._events[name] = event
+        self.names[name] = None
+        self._values.pop(name, None)
+        return name
+
+    def with_events(self, run: RunRecord, metrics: RunMetrics) -> RunMetrics:
+        """Return the metrics of a run, with those of `add_event`."""
+        if run.state != State.FINISHED or not self._events:
+            return metrics
+        events = {
+            name: event.evaluate(metrics.get(event.metric)) for name, event in self._events.items()
+        }
+        return self._columns.add({**metrics, **events})
+
+
+class _Chooser:
+    """Applies the rules of this module to the finished runs."""
+
+    def __init__(
+        self,
+        runs: Sequence[RunRecord],
+        meanings: Meanings,
+        metrics: Sequence[str] = (),
+        named_by_us: Collection[str] = (),
+    ) -> None:
+        self._named_by_us = named_by_us
+        self._meanings = meanings
+        self._metrics = metrics
+        self.series = Proposer(runs)
+
+    def is_open(self, metric: str) -> bool:
+        """Return whether to choose outcomes for a metric. A named one keeps its meaning."""
+        meanings = self._meanings
+        is_declared = not meanings.declared.keys().isdisjoint([metric, metric.removeprefix(PREFIX)])
+        if is_declared and not meanings.is_described_by_user:
+            return False
+        return metric in self._named_by_us or not meanings.is_asked_for(metric)
+
+    def proposal(self, metric: str) -> Proposal:
+        """Return the outcomes that the courses of a metric suggest."""
+        if not self.is_open(metric):
+            return Proposal([Outcome(metric, metric, is_given=True)], [])
+        if metric == LENGTH and metric in self._named_by_us and metric not in self.series.courses:
+            return Proposal(
+                [Outcome(metric, metric, words="the length of a run", detail="steps")], []
+            )
+        if self._variable_of(metric) and metric.endswith(EXTREMES):
+            return Proposal([Outcome(metric, metric, is_minor=True)], [])
+        proposed = self.series.proposal(metric)
+        variable = self._variable_of(metric)
+        if variable:
+            words = f"the standard deviation of {variable} among agents"
+            detail = "SD among agents"
+            spread = Outcome(f"{variable}.std", variable, Statistic.SPREAD, words, detail)
+            return Proposal(proposed.first, [spread, *proposed.further])
+        return proposed
+
+    def _variable_of(self, metric: str) -> str:
+        """Return `cash` for `cash.mean`, `cash.min` and `cash.max`, which summarise agents."""
+        variable, _, function = metric.rpartition(".")
+        summaries = [f"{variable}.{suffix}" for suffix in ("mean", "min", "max")]
+        is_summary = metric in summaries and all(summary in self._metrics for summary in summaries)
+        return variable if function and is_summary else ""
+
+    def _of_early_ends(self, table: _Table) -> Iterator[Outcome]:
+        """Yield the share of runs that end early, if some do and others reach the limit."""
+        lengths = table.values(LENGTH)
+        limit = np.nanmax(lengths)
+        is_table = self.series.is_table
+        pairs = zip(table.runs, table.metrics, strict=True)
+        is_recorded_length = all(
+            metrics.get(LENGTH) == run.details.get(LENGTH) for run, metrics in pairs
+        )
+        has_limit = (lengths == limit).sum() > 1 if is_table else self.series.horizons == {limit}
+        if (is_recorded_length or is_table) and has_limit and (lengths < limit).any():
+            words = f"the share of runs that end before step {limit:,.12g}"
+            detail = f"share that ends before step {limit:,.12g}"
+            name = table.add_event(f"{LENGTH}<{limit:.12g}")
+            yield Outcome(name, LENGTH, Statistic.SHARE, words, detail)
+
+    def ordered(self, proposals: Mapping[str, Proposal], table: _Table) -> list[Outcome]:
+        """Return the outcomes that have values, in order.
+
+        The first outcomes of each metric come first, then the further ones, then the minor ones.
+        """
+        first: list[Outcome] = []
+        further: list[Outcome] = []
+        for metric, proposal in proposals.items():
+            if metric == self.series.clock and self.is_open(metric):
+                continue
+            variable = self._variable_of(metric) if self.is_open(metric) else ""
+            if variable and metric.endswith(EXTREMES) and f"{variable}.std" in table.names:
+                continue  # the standard deviation says more than the lowest and the highest agent
+            chosen = [
+                candidate for candidate in proposal.first if self._is_useful(candidate, table)
+            ]
+            if all(len({*table.values(candidate.name).tolist()}) == 1 for candidate in chosen):
+                chosen = [
+                    candidate for candidate in chosen if candidate.name == metric
+                ] or chosen  # such as a clock
+            chosen = chosen or [Outcome(metric, metric)]
+            if metric == LENGTH and metric in self._named_by_us:
+                chosen += self._of_early_ends(table)
+            for outcome in chosen:
+                first += [outcome, *(self._of_gaps(outcome, table) if outcome is chosen[0] else ())]
+            further += [
+                candidate for candidate in proposal.further if self._is_useful(candidate, table)
+            ]
+        outcomes = self._with_roles([*first, *further], table)
+        is_random = {candidate.name: not self._is_fixed(candidate, table) for candidate in outcomes}
+        outcomes.sort(
+            key=lambda candidate: (
+                candidate.is_minor,
+                bool(candidate.repeats),
+                not is_random[candidate.name],
+            )
+        )
+        length_outcomes = [
+            candidate
+            for candidate in outcomes[BEFORE_LENGTH:]
+            if candidate.metric == LENGTH and not candidate.is_minor
+        ]
+        length_outcomes = length_outcomes if LENGTH in self._named_by_us else []
+        return list(dict.fromkeys([*outcomes[:BEFORE_LENGTH], *length_outcomes, *outcomes]))
+
+    def _is_fixed(self, outcome: Outcome, table: _Table) -> bool:
+        """Return whether an outcome is independent of the seed, like one derived from settings."""
+        values = table.values(outcome.name)
+        if not self.is_open(outcome.metric) or are_events(values):  # events often agree by chance
+            return False
+        first_by_label: dict[str, float] = {}
+        first_values = [
+            first_by_label.setdefault(run.label, value)
+            for run, value in zip(table.runs, values.tolist(), strict=True)
+        ]
+        return _are_equal(values, np.array(first_values))
+
+    def _is_useful(self, outcome: Outcome, table: _Table) -> bool:
+        if outcome.name not in table.names:
+            return False
+        values = table.values(outcome.name)
+        if np.isnan(values).all():
+            return False
+        if outcome.is_time:  # a run without an outbreak peaks immediately, which would look fast
+            start = min(course.first_step for course in self.series.courses[outcome.metric])
+            return bool((values <= start).mean() < NOTABLE)
+        if outcome.name != f"{outcome.metric}.std":
+            return True
+        # If agents are either 0 or 1, their spread follows from their mean. If all agents are
+        # equal, the spread is only rounding error.
+        lowest, highest = (table.values(outcome.metric + end) for end in EXTREMES)
+        return not (_are_equal(lowest, highest) or are_events([*lowest, *highest]))
+
+    def _of_gaps(self, outcome: Outcome, table: _Table) -> Iterator[Outcome]:
+        """Yield the share of runs without a value, if notable and not determined by the point."""
+        metric = outcome.metric
+        names = [outcome.name]
+        # A series that ends permanently, for example by overflow, still has a mean and a peak.
+        if not any(course.has_gaps for course in self.series.courses.get(metric, ())):
+            names.append(metric)
+        shares = {name: 1 - np.isfinite(table.values(name)).mean() for name in names}
+        notable = [name for name in names if NOTABLE <= shares[name] < 1]
+        # It is not a finding if only some points have a result, for example because the other
+        # points lack the part that produces it.
+        notable = [name for name in notable if name != outcome.name or _is_by_chance(name, table)]
+        if self.is_open(metric) and notable:
+            name = max(notable, key=shares.__getitem__)
+            noun = "finite value" if np.isinf(table.values(name)).any() else "value"
+            noun = noun if name == outcome.name else f"last {noun}"
+            yield Outcome(
+                table.add_event(f"{MISSING}({name})"),
+                metric,
+                Statistic.MISSING,
+                f"the share of runs without a {noun} of {metric}",
+                f"share of runs without a {noun}",
+                outcome.is_minor,
+            )
+
+    def notes(self, outcomes: Sequence[Outcome]) -> Iterator[str]:
+        """Yield the notes that a reader needs to understand the outcomes."""
+        start = self.series.start
+        if start:
+            yield f"The answer is about the steps from {start:,} on, after the warm-up."
+        late_means = (
+            outcome
+            for outcome in outcomes
+            if outcome.statistic == Statistic.MEAN and outcome.name.endswith("])")
+        )
+        if any(self.series.have_unequal_lengths(outcome.metric) for outcome in late_means):
+            yield "A run that has ended counts with its final value in the mean of later steps."
+
+    def _with_roles(self, outcomes: Sequence[Outcome], table: _Table) -> list[Outcome]:
+        """Mark as minor the outcomes that repeat a setting or an earlier outcome, or are data."""
+        settings = {values.tobytes() for values in _settings(table.runs)}
+        earlier: dict[bytes, str] = {}
+        # Of equal outcomes, the first is the original. A model's own count of steps repeats `length`.
+        outcomes = list(dict.fromkeys(outcomes))
+        marked = {}
+        for outcome in sorted(
+            outcomes, key=lambda candidate: (candidate.is_minor, candidate.metric != LENGTH)
+        ):
+            if not self.is_open(outcome.metric):
+                continue
+            values = table.values(outcome.name)
+            repeats = ""
+            if len(np.unique(values[np.isfinite(values)])) > 1:  # constants agree without repeating
+                key = values.tobytes()
+                is_echo = outcome.name == outcome.metric and key in settings
+                original = SETTING if is_echo else earlier.setdefault(key, outcome.name)
+                repeats = "" if original == outcome.name else original
+            is_minor = outcome.is_minor or outcome.is_data or bool(repeats)
+            marked[outcome] = outcome._replace(is_minor=is_minor, repeats=repeats)
+        return [marked.get(outcome, outcome) for outcome in outcomes]
+
+
+def _is_by_chance(name: str, table: _Table) -> bool:
+    """Return whether some point has both runs with a value and runs without one."""
+    has_value = np.isfinite(table.values(name)).tolist()
+    labels = [run.label for run in table.runs]
+    return len({*zip(labels, has_value, strict=True)}) > len({*labels})
+
+
+def _are_equal(values: Values, others: Values) -> bool:
+    """Return whether two arrays differ only by rounding. Halving them prevents overflow."""
+    return bool(np.isclose(values / 2, others / 2, rtol=1e-9, atol=0, equal_nan=True).all())
+
+
+def _settings(runs: Sequence[RunRecord]) -> Iterator[Values]:
+    """Yield the numbers that the runs were given: each numeric setting, and the seed."""
+    point_settings: dict[str, dict[str, Any]] = {}
+    for run in runs:
+        if run.label not in point_settings:
+            point_settings[run.label] = flatten({"parameters": run.config.get("parameters") or {}})
+            point_settings[run.label] |= run.point
+    for key in dict.fromkeys(key for settings in point_settings.values() for key in settings):
+        values = {label: settings.get(key) for label, settings in point_settings.items()}
+        if all(isinstance(value, int | float) and abs(value) < 1e300 for value in values.values()):
+            yield np.array([values[run.label] for run in runs], dtype=np.float64)
+    yield np.array([run.model_seed for run in runs], dtype=np.float64)

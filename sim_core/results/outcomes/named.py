@@ -1,0 +1,267 @@
+"""Compute the named outcomes of a study for each run, from the data in the ledger.
+
+With `outcomes: {attack: recovered / size, peak: max(ill)}`, each run gets the metrics `attack` and
+`peak` whenever it is read. A new outcome therefore needs no simulation, and every output, search
+and stopping rule can use its name like that of any other metric.
+
+An operand of a formula is the first of these that exists:
+
+1. a metric, an earlier outcome, or an expression such as `max(ill)` or `cash.median`;
+2. a numeric setting of the run, drawn or not: `parameters.size`, or just `size`.
+
+`formulas.py` has the rule for a parameter that is called `length`.
+
+If an intervention also sets `size`, the plain name could mean the value before or after the
+intervention. Such a formula is rejected before the runs start (`user_models/binding/trials/formulas.py`).
+In a stored experiment, the formula has no value.
+
+If a formula is undefined in a run, the run has no value for that outcome, and a warning counts such
+runs by reason. Reading never fails because of an outcome, so that the results stay accessible.
+Instead, `expect_outcomes` rejects mistakes as soon as the first runs have shown which metrics the
+model has.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
+from quorumlab.sim_core.results.outcomes.formulas import (
+    expect_one_length,
+    formula_values,
+    is_length_a_parameter,
+    is_numeric_setting,
+    plain_setting,
+    setting_of,
+)
+from quorumlab.sim_core.results.records.categories import category_names
+from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
+from quorumlab.sim_core.results.records.record import (
+    RunRecord,
+    meanings_of,
+    metric_names,
+    with_metrics,
+)
+from quorumlab.sim_core.results.records.state_counts import unseen_counts, with_all_states
+from quorumlab.sim_core.runs.derived import ABSENT
+from quorumlab.sim_core.settings.metrics.arithmetic import Formula, Undefined, parse_formula
+from quorumlab.sim_core.settings.metrics.expressions import (
+    LENGTH,
+    parse_expression,
+    parse_threshold,
+)
+from quorumlab.sim_core.settings.metrics.meanings import Definition
+from quorumlab.sim_core.settings.outcomes import SECTION
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import shown, similar_names
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+
+TAKEN = "outcome-name-taken"
+UNDEFINED = "outcome-undefined"
+UNSEEN = "outcome-unseen"
+SHARE = re.compile(r"([\w. ]+)=[^=()\[\]]+")
+
+
+def with_named_outcomes(
+    ledger: Ledger, records: Sequence[RunRecord], definitions: Mapping[str, Definition]
+) -> list[RunRecord]:
+    """Return the runs of one experiment, with an additional metric for each outcome."""
+    if not definitions:
+        return list(records)
+    known = set(metric_names(records))
+    formulas = {name: _formula(definition, known) for name, definition in definitions.items()}
+    taken = [name for name in formulas if name in known and formulas[name].only_operand != name]
+    formulas = {name: formula for name, formula in formulas.items() if name not in known}
+    operands = dict.fromkeys(chain.from_iterable(formula.operands for formula in formulas.values()))
+    needed = [name for name in operands if name not in formulas]
+    runs, unseen = _with_unseen(ledger, with_expressions(ledger, records, needed), needed)
+    columns = MetricColumns()
+    reasons = Counter[tuple[str, str]]()
+    for index, (record, run) in enumerate(zip(records, runs, strict=True)):
+        if record.metrics:
+            outcomes = formula_values(formulas, run, reasons, (Undefined, ConfigurationError))
+            # The operands were only needed here, and would otherwise become columns.
+            runs[index] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
+    n_runs = sum(bool(record.metrics) for record in records)
+    warnings = [_name_taken(name) for name in taken]
+    warnings += [
+        Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (name,)) for name in unseen
+    ]
+    for (name, reason), count in reasons.items():
+        message = f"{name} is missing in {count:,} of {n_runs:,} runs: {reason}"
+        warnings.append(Doubt(UNDEFINED, message, (name,)))
+    if warnings:  # one run is enough to carry them
+        first = next(index for index, run in enumerate(runs) if run.metrics)
+        runs[first] = runs[first].with_warnings(warnings)
+    return runs
+
+
+def shared_outcomes(
+    of_experiments: Sequence[Mapping[str, Definition]],
+) -> tuple[dict[str, Definition], list[str]]:
+    """Return the outcomes with which to compare experiments, and the names of those left out.
+
+    Of two definitions, the first wins. An outcome is left out if another experiment's formula means
+    something else by its name, such as a parameter. So are the outcomes that are computed from it.
+
+    >>> fine = {"load": Definition("km / 100"), "twice": Definition("2 * load")}
+    >>> shared, left_out = shared_outcomes([fine, {"each": Definition("km / load")}])
+    >>> list(shared), left_out
+    (['each'], ['load', 'twice'])
+    """
+    foreign = {
+        name
+        for own in of_experiments
+        for definition in own.values()
+        for name in _names_in(definition)
+        if name not in own
+    }
+    shared: dict[str, Definition] = {}
+    left_out: list[str] = []
+    for own in of_experiments:
+        for name, definition in own.items():
+            if name in shared or name in left_out:
+                continue
+            hides = name in foreign and definition.formula != name
+            if hides or any(used in own and used in left_out for used in _names_in(definition)):
+                left_out.append(name)
+            else:
+                shared[name] = definition
+    return shared, left_out
+
+
+def _names_in(definition: Definition) -> list[str]:
+    return [_series_in(operand) for operand in parse_formula(definition.formula).operands]
+
+
+def outcomes_of_settings(runs: Sequence[RunRecord]) -> set[str]:
+    """Return the named outcomes that no result of the model enters, such as `arrivals / speed`."""
+    known = set(metric_names(runs))
+    found: set[str] = set()
+    for name, definition in meanings_of(runs).defined.items():
+        formula = _formula(definition, known)
+        others = [operand for operand in formula.operands if operand not in found]
+        if LENGTH in others and any(map(is_length_a_parameter, runs[:1])):
+            others.remove(LENGTH)
+        if all(_is_setting(each, runs) for each in others):
+            found.add(name)
+    return found
+
+
+def _is_setting(name: str, runs: Sequence[RunRecord]) -> bool:
+    """Return whether a name is a numeric setting, which the model at most reports back."""
+    reporting = (run for run in runs if name in run.metrics)
+    return is_numeric_setting(runs, name) and all(
+        run.metrics[name] == plain_setting(run, name) for run in reporting
+    )
+
+
+def _with_unseen(
+    ledger: Ledger, runs: list[RunRecord], operands: Sequence[str]
+) -> tuple[list[RunRecord], list[str]]:
+    """Set the states and categories that occur in no run to 0. Return the runs and those names.
+
+    An experiment without deaths is the usual reference for one with deaths, and needs the same outcomes.
+    """
+    known = [*metric_names(runs), *category_names(runs)]
+    lacking = [name for name in operands if name not in known]
+    counts = unseen_counts(runs, dict.fromkeys(map(_series_in, lacking)))
+    if counts:
+        runs = with_expressions(ledger, with_all_states(runs, counts), lacking)
+    shares = [
+        name
+        for name in lacking
+        if (match := SHARE.fullmatch(name)) and not similar_names(match[1], known, likeness=0.8)
+    ]
+    if shares:
+        runs = with_metrics(runs, lambda run: dict.fromkeys(shares if run.metrics else (), 0.0))
+    return runs, [*counts, *shares]
+
+
+def _series_in(operand: str) -> str:
+    threshold = parse_threshold(operand)
+    inner = operand if threshold is None else threshold.metric
+    expression = parse_expression(inner)
+    return inner if expression is None else expression.series
+
+
+def _formula(definition: Definition, known: set[str]) -> Formula:
+    """Return the formula of an outcome. A metric's name is not parsed, whatever its characters."""
+    text = definition.formula
+    return Formula(text, (text,)) if text in known else parse_formula(text)
+
+
+def _name_taken(name: str) -> Doubt:
+    message = "The model has a metric {subjects}, so the outcome of that name is not computed"
+    return Doubt(TAKEN, message, (name,), "Give the outcome another name.")
+
+
+def expect_outcomes(
+    ledger: Ledger, records: Sequence[RunRecord], *, is_complete: bool = True
+) -> None:
+    """Check the named outcomes of runs that have been read with them.
+
+    Args:
+        ledger: The ledger of the runs.
+        records: The runs.
+        is_complete: Whether `records` holds all runs. If not, an unknown plain name that resembles
+            no other name is accepted, because later runs may still report that metric.
+
+    Raises:
+        UserError: An outcome has the name of a metric, or an operand is neither a metric, an expression
+            nor a numeric setting.
+    """
+    ended = [run for run in records if run.metrics]
+    if not ended:
+        return
+    for doubt in ended[0].caveats.of_analysis:
+        if doubt.code == TAKEN:
+            raise ConfigurationError(str(doubt), key=f"{SECTION}.{doubt.subjects[0]}")
+    known = set(metric_names(ended))
+    unseen = [
+        warning.subjects[0] for warning in ended[0].caveats.of_analysis if warning.code == UNSEEN
+    ]
+    points = list({run.label: run for run in ended}.values())
+    for name, definition in ended[0].meanings.defined.items():
+        key = f"{SECTION}.{name}"
+        operands = _formula(definition, known).operands
+        expect_one_length(points, operands, key)
+        for operand in operands:
+            if (operand in known and operand != name) or _series_in(operand) in unseen:
+                continue
+            settings = [setting_of(run, operand, key) for run in points]
+            if any(isinstance(setting, int | float) for setting in settings):
+                continue
+            if any(setting is not ABSENT for setting in settings):
+                raise ConfigurationError(f"the setting {operand} is not a number", key=key)
+            is_doubtful = "(" in operand or similar_names(operand, known - {name}, likeness=0.8)
+            if not (is_complete or is_doubtful):
+                continue
+            if operand != name:
+                _expect_operand(ledger, ended, operand, definition, key)
+            elif any(_is_undefined(doubt, name) for doubt in ended[0].caveats.of_analysis):
+                raise ConfigurationError(f"the model has no metric {shown(name)}", key=key)
+
+
+def _expect_operand(
+    ledger: Ledger, runs: Sequence[RunRecord], operand: str, definition: Definition, key: str
+) -> None:
+    try:
+        expect_named(ledger, with_expressions(ledger, runs, [operand]), [operand], key)
+    except UserError as error:
+        if f"-{operand}" not in definition.formula and f"{operand}-" not in definition.formula:
+            raise
+        advice = "If the hyphen is part of a name, put that name in backticks, as in `per-capita`"
+        raise ConfigurationError(error, code=error.code, advice=advice) from error
+
+
+def _is_undefined(doubt: Doubt, name: str) -> bool:
+    return doubt.code == UNDEFINED and doubt.subjects == (name,)

@@ -1,0 +1,9 @@
+"""The record of one run, and the facts that follow from records alone, without the ledger.
+
+- `record`: `RunRecord`. Its numbers are stored in `metric_columns`, in common `units`.
+- `courses`: how a series has behaved in a run.
+- `categories` and `state_counts`: results that are strings, and counts of agents by state.
+- `interventions`: when an intervention began, and whether it had an effect.
+- `chance`: whether a constant is exact, or only lacks a seed.
+- `run_warnings`: reasons to distrust the results.
+"""

@@ -1,0 +1,206 @@
+"""The record of a run, which tables, charts and comparisons read.
+
+An experiment may have a million runs, so a record is small: it has slots, its metrics are stored in
+columns (see `metric_columns.py`), and its settings and details are shared with other runs. Never
+modify the shared parts. Copy a record only if it has to differ, and use `with_metrics` to add
+metrics to runs.
+
+Each record carries its experiment's descriptions of the metrics, so that no caller can show one model's
+values with another model's units and wording.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, fields, replace
+from fractions import Fraction
+from functools import lru_cache
+from itertools import chain
+from operator import attrgetter
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.model_interface.lengths import OPEN
+from quorumlab.sim_core.results.records.courses import Course
+from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
+from quorumlab.sim_core.runs.slices import PART, Where, selected, settings_of_point
+from quorumlab.sim_core.settings.metrics.meanings import Meanings, merged
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
+
+
+class Caveats(NamedTuple):
+    """The warnings of a run. The run's `details` hold their messages."""
+
+    of_model: tuple[Doubt | str, ...] = ()
+    of_analysis: tuple[Doubt, ...] = ()
+    """Warnings that the analysis has added. Their messages already cover all runs."""
+
+
+NO_CAVEATS = Caveats()
+
+
+class PointOrigin(NamedTuple):
+    """How a point was made, as `Point` records it."""
+
+    parts: tuple[str, ...] = ()
+    derived: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def part(self) -> str:
+        """The value in the column `part`, such as `a+b` for a point that two parts share."""
+        return "+".join(self.parts)
+
+
+NO_ORIGIN = PointOrigin()
+
+
+@dataclass(frozen=True, slots=True)
+class RunRecord:
+    """One run of an experiment, as written to summary.json."""
+
+    run_id: str
+    number: int
+    """Key of the run's rows in the database; for another program's table, the number of its row."""
+    point_index: int
+    label: str
+    point: dict[str, Any]
+    replicate: int
+    seed: int
+    state: str
+    steps: int
+    steps_executed: int
+    resumed_from_step: int
+    horizon: int
+    ledger_head: str | None
+    ledger_rows: int
+    metrics: RunMetrics
+    wall_seconds: float
+    claimed_at: float
+    config: dict[str, Any] = field(repr=False)
+    mlflow_run_id: str | None = None
+    published: bool = False
+    error: str | None = None
+    steps_shared: int = 0
+    details: dict[str, Any] = field(default_factory=dict)
+    """The model's report on the run, see `Progress.details`."""
+    meanings: Meanings = field(default_factory=Meanings, repr=False)
+    """The descriptions of the metrics, shared by all runs of an experiment."""
+    further_steps: int = 0
+    """Steps beyond the horizon that the run's times include; see `RunRow`."""
+    scales: Mapping[str, Fraction | None] = field(default_factory=dict, repr=False)
+    """The factors that convert stored series to the units of `metrics`, see `units.Scales`."""
+    caveats: Caveats = field(default=NO_CAVEATS, repr=False)
+    courses: Mapping[str, Course] = field(default_factory=dict, repr=False, compare=False)
+    """The course of each metric that is the last value of a series.
+
+    In a large experiment, only some runs have courses.
+    """
+    draw: int | None = None
+    """The number of the run's draw of the uncertain inputs, if there are any."""
+    drawn: Mapping[str, Any] | None = field(default=None, repr=False)
+    """The values of that draw, by key."""
+    attempt: int = 1
+    """The attempt at this run that the experiment refers to."""
+    timed_by: tuple[float | None, ...] = field(default=(), repr=False, compare=False)
+    """Identifies the commands that timed the run's first and last steps."""
+    cost_of_resources: float = field(default=0.0, repr=False)
+    """The part of the run's `cost` that comes from time and memory."""
+    model_seed: int | None = None
+    """The seed that the model has received or will receive. None for another program's table."""
+    seed_is_given: bool = field(default=False, repr=False)
+    """Whether `seed` is one of `experiment.seeds`, and not a root seed."""
+    is_deterministic: bool = field(default=False, repr=False)
+    """Whether the run's experiment declares that the model uses no randomness."""
+    origin: PointOrigin = field(default=NO_ORIGIN, repr=False)
+
+    @property
+    def last_held(self) -> int:
+        """The step up to which the run's final state holds. For an open run, that is any step."""
+        return OPEN if self.horizon == OPEN else self.steps
+
+    @property
+    def pairing(self) -> tuple[int, int]:
+        """A key shared by runs with the same random numbers, ignoring a given seed's position."""
+        return self.seed, -1 if self.seed_is_given else self.replicate
+
+    def __post_init__(self) -> None:
+        """Move stored warnings to `caveats`, and leave their messages in `details`."""
+        # A stored run may have its warnings about settings apart, under `doubts`.
+        warnings = [*self.details.get("warnings", ()), *self.details.get("doubts", {}).values()]
+        if not warnings or any(self.caveats):
+            return
+        caveats, messages = _read_warnings(json.dumps(warnings))
+        object.__setattr__(self, "caveats", caveats)
+        object.__setattr__(self, "details", self.details | messages)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Pickle the record as a constructor call, which takes a third of the usual time."""
+        return RunRecord, _ALL_FIELDS(self)
+
+    def with_warnings(self, warnings: Sequence[Doubt]) -> RunRecord:
+        """Return the run with more warnings to show beside its results. They are never merged."""
+        if not warnings:
+            return self
+        messages = [*self.details.get("warnings", ()), *map(str, warnings)]
+        caveats = self.caveats._replace(of_analysis=(*self.caveats.of_analysis, *warnings))
+        return replace(self, details=self.details | {"warnings": messages}, caveats=caveats)
+
+
+_ALL_FIELDS = attrgetter(*(record_field.name for record_field in fields(RunRecord)))
+
+
+@lru_cache(maxsize=256)
+def _read_warnings(stored: str) -> tuple[Caveats, dict[str, Any]]:
+    """Parse the JSON of a run's warnings into caveats, and the details that hold their messages."""
+    of_model = tuple(map(from_stored, json.loads(stored)))
+    return Caveats(of_model), {"warnings": list(map(str, of_model))}
+
+
+def part_column(records: Sequence[RunRecord], taken: Container[str]) -> str | None:
+    """Return the name of the column for the parts of a study, or None if the study has none."""
+    if not any(record.origin.parts for record in records):
+        return None
+    return PART if PART not in taken else f"study.{PART}"
+
+
+def settings_by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
+    """Return the `settings_of_point` of each point."""
+    examples = {record.label: record for record in records}.items()
+    return {label: settings_of_point(run.config, run.origin.parts) for label, run in examples}
+
+
+def records_where(records: Sequence[RunRecord], where: Where) -> Sequence[RunRecord]:
+    """Return the runs of the points in a slice.
+
+    Raises:
+        ConfigurationError: A factor or a value is unknown, or the slice is empty.
+    """
+    if not where:
+        return records
+    labels = set(selected(settings_by_label(records), where))
+    return [record for record in records if record.label in labels]
+
+
+def metric_names(records: Sequence[RunRecord]) -> list[str]:
+    """Return the names of all metrics, in order of first appearance."""
+    return list(dict.fromkeys(chain.from_iterable(map(attrgetter("metrics"), records))))
+
+
+def with_metrics(
+    records: Iterable[RunRecord], more: Callable[[RunRecord], RunMetrics]
+) -> list[RunRecord]:
+    """Return the runs, each with the additional metrics that `more` returns for it."""
+    columns = MetricColumns()
+    updated = []
+    for record in records:
+        added = more(record)
+        if added:
+            updated.append(replace(record, metrics=columns.add({**record.metrics, **added})))
+        else:
+            updated.append(record)
+    return updated
+
+
+def meanings_of(records: Iterable[RunRecord]) -> Meanings:
+    """Return the merged descriptions of the runs' metrics."""
+    return merged(map(attrgetter("meanings"), records))

@@ -1,0 +1,205 @@
+"""Fill in a count of 0 for agent states and `Counter` keys that a run has not seen yet.
+
+A run counts its agents in each state, as in `health.ill` (`model_process/reading/categories.py`).
+If the states are strings, the run knows only the states that some agent has had so far. The ledger
+therefore has no `health.dead` before the first death, and none at all for a run without deaths. A
+mean that omitted those runs would be too high.
+
+`with_all_states` therefore gives each run all the states of its experiment, in its details and its metrics.
+`with_zero_counts` then completes the series, at the steps at which the run has counted its agents:
+
+>>> series = {"health.well": np.array([3, np.nan, 2]), "health.ill": np.array([np.nan, np.nan, 1])}
+>>> filled = with_zero_counts(series, {"states": {"health": ["well", "ill", "dead"]}})
+>>> filled["health.ill"].tolist(), filled["health.dead"].tolist()
+([0.0, nan, 1.0], [0.0, nan, 0.0])
+
+The keys of a counter are completed in the same way. A counter can be empty, so its series do not
+show when it was read. The run records those steps separately (`model_process/reading/counters.py`):
+
+>>> deaths = {"names": ["deaths.flu"], "steps": [[0, 3, 2]], "at_end": True}
+>>> with_zero_counts({}, {"counters": {"deaths": deaths}})["deaths.flu"].tolist()
+[0.0, nan, 0.0]
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES, under_own_names
+from quorumlab.sim_core.text.messages import similar_names
+
+if TYPE_CHECKING:  # comparing a table must not need its libraries
+    from quorumlab.sim_core.runs.series import Series
+
+STATES = "states"
+"""Key in a run's details: the states of each agent variable that the run has counted."""
+COUNTERS = "counters"
+"""Key in a run's details: each counter's metric `names`, its `steps`, and its flag `at_end`.
+
+A counter that `is_refuted` in any run does not hold counts, and gets no zeros.
+"""
+
+
+def _all_states(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
+    seen_states: dict[str, dict[str, None]] = {}
+    for run in runs:
+        for variable, states in run.details.get(STATES, {}).items():
+            seen_states.setdefault(variable, {}).update(dict.fromkeys(states))
+    return {variable: list(states) for variable, states in seen_states.items()}
+
+
+def _all_counters(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
+    seen_names: dict[str, dict[str, None]] = {}
+    refuted = set()
+    for run in runs:
+        for counter, noted in run.details.get(COUNTERS, {}).items():
+            if noted.get("is_refuted"):
+                refuted.add(counter)
+            seen_names.setdefault(counter, {}).update(dict.fromkeys(noted["names"]))
+    return {counter: list(names) for counter, names in seen_names.items() if counter not in refuted}
+
+
+def count_names(runs: Sequence[RunRecord]) -> set[str]:
+    """Return the metrics and series that count agents in a state, or come from a counter."""
+    all_states = _all_states(runs)
+    names = {f"{variable}.{state}" for variable, states in all_states.items() for state in states}
+    return names.union(*_all_counters(runs).values())
+
+
+def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
+    """Return the names of each counted variable's mean, minimum and maximum.
+
+    A variable that holds an `IntEnum` has these summaries as well as its counts.
+    """
+    names = {
+        f"{name}.{summary}" for name in _all_states(runs) for summary in ("mean", "min", "max")
+    }
+    return names - count_names(runs)
+
+
+def unseen_counts(runs: Sequence[RunRecord], names: Iterable[str]) -> list[str]:
+    """Return the names that count a state which no agent has had.
+
+    A name that closely resembles a known state is treated as a typo, and is not returned.
+    """
+    all_states = _all_states(runs)
+    for counter, counter_names in _all_counters(runs).items():
+        if counter:  # if the whole result is a counter, any misspelt name would count as 0
+            all_states[counter] = [name.removeprefix(f"{counter}.") for name in counter_names]
+    known = count_names(runs)
+    pairs = ((name, *name.rpartition(".")[::2]) for name in names if name not in known)
+    return [
+        name
+        for name, variable, state in pairs
+        if variable in all_states and not similar_names(state, all_states[variable], likeness=0.8)
+    ]
+
+
+def with_all_states(runs: Sequence[RunRecord], unseen: Iterable[str] = ()) -> list[RunRecord]:
+    """Return the runs, with zeros for the states that only other runs have, and for `unseen`.
+
+    A run gets zeros only for the variables and counters that it has counted.
+    """
+    states = _all_states(runs)
+    counters = _all_counters(runs)
+    for name in unseen:
+        variable, _, state = name.rpartition(".")
+        if variable in counters:
+            counters[variable].append(name)
+        else:
+            states[variable].append(state)
+    return _with_counters(_with_states(runs, states), counters)
+
+
+def _with_counters(runs: list[RunRecord], all_counters: Mapping[str, list[str]]) -> list[RunRecord]:
+    columns = MetricColumns()
+    for index, run in enumerate(runs):
+        noted = run.details.get(COUNTERS)
+        if not noted:
+            continue
+        run_counters = {
+            counter: entry for counter, entry in noted.items() if counter in all_counters
+        }
+        at_end = (
+            name
+            for counter in run_counters
+            if run_counters[counter]["at_end"]
+            for name in all_counters[counter]
+        )
+        taken = (*RESOURCES, COST) if run.meanings.has_cost else RESOURCES
+        zeros = under_own_names(dict.fromkeys(at_end, 0.0), taken)
+        metrics = as_dict(run.metrics)
+        metrics |= {name: zero for name, zero in zeros.items() if name not in metrics}
+        counters = {
+            counter: run_counters[counter] | {"names": all_counters[counter]}
+            for counter in run_counters
+        }
+        details = run.details | {COUNTERS: counters}
+        runs[index] = replace(run, metrics=columns.add(metrics), details=details)
+    return runs
+
+
+def _with_states(runs: Sequence[RunRecord], all_states: dict[str, list[str]]) -> list[RunRecord]:
+    updated = list(runs)
+    columns = MetricColumns()
+    for index, run in enumerate(updated if all_states else ()):
+        run_states = run.details.get(STATES, {})
+        lacking = [
+            f"{name}.{state}"
+            for name in run_states
+            for state in all_states[name]
+            if state not in run_states[name]
+        ]
+        if lacking:
+            states = (
+                all_states
+                if run_states.keys() == all_states.keys()
+                else {name: all_states[name] for name in run_states}
+            )
+            metrics = as_dict(run.metrics)
+            metrics |= {name: 0.0 for name in lacking if name not in metrics}
+            details = run.details | {STATES: states}
+            updated[index] = replace(run, metrics=columns.add(metrics), details=details)
+    return updated
+
+
+def with_zero_counts(series: Series, details: Mapping[str, Any]) -> Series:
+    """Return the series of a run with its missing counts set to 0.
+
+    `series` must include all counts, because together they show at which steps the run counted.
+    """
+    completed = dict(series)
+    for variable, states in details.get(STATES, {}).items():
+        names = [f"{variable}.{state}" for state in states]
+        n_steps = max(len(series.get(name, ())) for name in names)
+        if not n_steps:
+            continue
+        counts = np.full((len(names), n_steps), np.nan)
+        for row, name in zip(counts, names, strict=True):
+            stored = series.get(name, ())
+            row[: len(stored)] = stored
+        is_unknown = np.isnan(counts)
+        counts[is_unknown & ~is_unknown.all(axis=0)] = 0.0
+        completed.update(zip(names, counts, strict=True))
+    for counter in details.get(COUNTERS, {}).values():
+        if counter["steps"]:
+            steps = np.concatenate([np.arange(*step_range) for step_range in counter["steps"]])
+            completed.update(
+                {name: _with_zeros(completed.get(name), steps) for name in counter["names"]}
+            )
+    return completed
+
+
+def _with_zeros(stored: np.ndarray | None, steps: np.ndarray) -> np.ndarray:
+    """Return a series with its missing values at the ascending `steps` set to 0."""
+    known = np.empty(0) if stored is None else stored
+    values = np.full(max(len(known), steps[-1] + 1), np.nan)
+    values[: len(known)] = known
+    values[steps[np.isnan(values[steps])]] = 0.0
+    return values

@@ -1,0 +1,173 @@
+"""The steps of runs as data frames, whole or a few runs at a time."""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.state_counts import COUNTERS, with_zero_counts
+from quorumlab.sim_core.results.records.units import converted_series
+from quorumlab.sim_core.settings.metrics.names import COLUMNS, under_own_names
+from quorumlab.sim_core.text.escaping import as_text, fits_one_column
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.runs.series import Series
+
+StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
+"""Yields parts of a `steps_frame` that has at least these runs, in order. No run is split."""
+VALUES_AT_ONCE = 250_000
+VALUES_PER_STEP = 10
+"""A step is assumed to have at least this many values, since one row of the ledger may hold many."""
+RUNS_AT_ONCE = 5_000
+LONG_TEXT = 64
+"""In a table of steps, longer settings are categorical, so that rows do not copy the string."""
+
+
+def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
+    """Return a row per run and step with its metrics; undefined values are NaN.
+
+    Columns `run_id`, `label` and `replicate` come first.
+    """
+    import pandas as pd
+
+    runs = pd.DataFrame(
+        [(run.number, run.run_id, run.label, run.replicate, run.last_held) for run in records],
+        columns=["run", "run_id", "label", "replicate", "horizon"],
+    )
+    groups: dict[tuple[str, int], dict[int, RunRecord]] = {}
+    for run in records:  # of several experiments, which may share runs
+        groups.setdefault((run.config["model"], run.last_held), {})[run.number] = run
+    steps = [
+        _steps(ledger, model, group).assign(horizon=horizon)
+        for (model, horizon), group in groups.items()
+    ]
+    all_steps = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
+    frame = runs.merge(all_steps, on=["run", "horizon"], how="inner")
+    return frame.drop(columns=["run", "horizon"]).reset_index(drop=True)
+
+
+def steps_in_parts(ledger: Ledger, records: Sequence[RunRecord]) -> Iterator[pd.DataFrame]:
+    """Yield the `steps_frame` of a few runs at a time, or one empty frame if no run has steps."""
+    is_empty = True
+    for part in _parts(records):
+        steps = steps_frame(ledger, part)
+        if len(steps):
+            is_empty = False
+            yield steps
+    if is_empty:
+        yield steps_frame(ledger, records[:1])
+
+
+def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
+    first = 0
+    n_values = 0
+    for end, record in enumerate(records, 1):
+        n_values += max(record.ledger_rows, VALUES_PER_STEP * record.steps)
+        if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(records)):
+            yield records[first:end]
+            first = end
+            n_values = 0
+
+
+def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.DataFrame:
+    """Return the columns `run` and `step`, and one for each series of a model's runs."""
+    import pandas as pd
+
+    from quorumlab.sim_core.ledger.series import read_series
+
+    horizons = {number: record.steps for number, record in records.items()}
+    model_steps = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))
+    if model_steps is not None:
+        return model_steps[model_steps["step"] < model_steps["run"].map(horizons)]
+    numbers = list[int]()
+    lengths = list[int]()
+    buffers: dict[str, array[float]] = {}
+    n_rows = 0
+    for run, series in _with_empty_runs(read_series(ledger, horizons), records):
+        complete = with_zero_counts(series, records[run].details)
+        for name, values in converted_series(complete, records[run].scales).items():
+            _filled_up(buffers.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
+        numbers.append(run)
+        lengths.append(max(map(len, complete.values()), default=0))
+        n_rows += lengths[-1]
+    columns = {name: np.frombuffer(_filled_up(buffers[name], n_rows)) for name in sorted(buffers)}
+    sizes = np.array(lengths, dtype=int)
+    index_columns = {
+        "run": np.repeat(np.array(numbers, dtype=int), sizes),
+        "step": np.arange(n_rows) - np.repeat(np.cumsum(sizes) - sizes, sizes),
+    }
+    return pd.DataFrame({**index_columns, **under_own_names(columns, COLUMNS)})
+
+
+def _filled_up(column: array[float], n_rows: int) -> array[float]:
+    """Pad a column with NaN to `n_rows` rows, and return it."""
+    if len(column) < n_rows:
+        column.extend(array("d", [np.nan]) * (n_rows - len(column)))
+    return column
+
+
+def _with_empty_runs(
+    read: Iterable[tuple[int, Series]], records: Mapping[int, RunRecord]
+) -> Iterator[tuple[int, Series]]:
+    """Yield the stored series of runs, then the runs without any because of empty counters."""
+    empty = {number for number, record in records.items() if COUNTERS in record.details}
+    for number, series in read:
+        empty.discard(number)
+        yield number, series
+    yield from ((number, {}) for number in sorted(empty))
+
+
+def swept_settings(records: Sequence[RunRecord], taken: Container[str]) -> pd.DataFrame:
+    """Return the settings in which points differ, by label, for steps that have the columns `taken`.
+
+    A series keeps its name, so a setting of that name gets a prefix.
+    """
+    points = {record.label: record.point for record in records}
+    keys = {key for point in points.values() for key in point}
+    frame = _frame_of(list(points.values()), keys).set_axis(list(points))
+    long_keys = [key for key in keys if any(len(str(value)) > LONG_TEXT for value in frame[key])]
+    names = {key: f"settings.{key}" for key in keys if key in taken}
+    return frame.astype(dict.fromkeys(long_keys, "category")).rename(columns=names)
+
+
+def _frame_of(rows: list[dict[str, Any]], settings: Iterable[str]) -> pd.DataFrame:
+    import pandas as pd
+
+    for key in settings:
+        if not fits_one_column(row.get(key) for row in rows):
+            rows = [row | {key: as_text(row.get(key))} for row in rows]
+    return pd.DataFrame(rows)
+
+
+def with_settings(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
+    """Return a `steps_frame` with the `swept_settings` between `label` and `replicate`."""
+    import pandas as pd
+
+    settings = swept_settings(records, steps.columns)
+    if settings.empty:
+        return steps
+    codes, labels = steps["label"].factorize()
+    row_settings = (
+        settings.loc[list(labels)].reset_index(drop=True).take(codes).set_axis(steps.index)
+    )
+    position = list(steps).index("replicate")
+    return pd.concat(
+        [steps.iloc[:, :position], row_settings, steps.iloc[:, position:]], axis="columns"
+    )
+
+
+def without_settings(columns: Iterable[str]) -> list[str]:
+    """Return the columns of a table of steps, except those that `with_settings` has added."""
+    names = list(columns)
+    if "replicate" in names:
+        del names[names.index("label") + 1 : names.index("replicate")]
+    return names

@@ -1,0 +1,177 @@
+"""Read the series of stored runs of any model as arrays, and classify their courses."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.records.courses import Course, course_of
+from quorumlab.sim_core.results.records.interventions import first_change
+from quorumlab.sim_core.results.records.record import (
+    RunRecord,
+    meanings_of,
+    metric_names,
+)
+from quorumlab.sim_core.results.records.state_counts import count_names, with_zero_counts
+from quorumlab.sim_core.results.records.units import converted_series
+from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
+from quorumlab.sim_core.runs.series import Series
+from quorumlab.sim_core.settings.metrics.expressions import (
+    LENGTH,
+)
+from quorumlab.sim_core.settings.metrics.names import under_own_names
+
+# Series are read in groups of runs with about `VALUES_OF_RUNS` values, within these bounds.
+FEWEST_RUNS = 50
+MOST_RUNS = 1_000
+VALUES_OF_RUNS = 50_000
+
+# Courses are read for a sample of runs with about `VALUES_OF_COURSES` values, within these bounds.
+FEWEST_COURSES = 24
+MOST_COURSES = 120
+VALUES_OF_COURSES = 100_000
+
+MAX_WITH_COURSES = 60
+"""At most this many metrics get courses. Any further metrics stand for their last value."""
+
+
+def series_of(
+    ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
+) -> Iterator[tuple[RunRecord, Series]]:
+    """Yield each run of one experiment with the series in `names`, or with all its series."""
+    n_values = max((max(run.ledger_rows, run.steps) for run in records), default=0)
+    n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // max(n_values, 1)))
+    for first in range(0, len(records), n_runs):
+        part = records[first : first + n_runs]
+        horizons = {record.number: record.steps for record in part}
+        table = OwnEntries.of(stored_model(part[0].config["model"])).step_metrics(
+            ledger, list(horizons)
+        )
+        if table is None:
+            counts = count_names(part)
+            needed = names if names is None or counts.isdisjoint(names) else {*names, *counts}
+            series_by_run = dict(read_series(ledger, horizons, needed))
+        else:
+            wanted = [
+                column
+                for column in table.columns.drop(["run", "step"])
+                if names is None or column in names
+            ]
+            series_by_run = {
+                int(rows["run"].iloc[0]): {
+                    column: by_step(rows["step"], rows[column]) for column in wanted
+                }
+                for _, rows in table[table["step"] < table["run"].map(horizons)].groupby("run")
+            }
+        for record in part:
+            series = with_zero_counts(series_by_run.get(record.number, {}), record.details)
+            selected = {
+                name: values for name, values in series.items() if names is None or name in names
+            }
+            yield record, converted_series(selected, record.scales)
+
+
+def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str]:
+    """Return the stored name of each series of one experiment, by the name that users write."""
+    if not records:
+        return {}
+    table = OwnEntries.of(stored_model(records[0].config["model"])).step_metrics(
+        ledger, [records[0].number]
+    )
+    if table is None:
+        names = series_names(ledger, [record.number for record in records])
+        names += sorted(count_names(records).difference(names))
+    else:
+        names = list(table.columns.drop(["run", "step"]))
+    return under_own_names({name: name for name in names}, taken=())
+
+
+def length_of(record: RunRecord, series: Series) -> int:
+    """Return a run's length in steps: as its model reports, or else up to its last value."""
+    if knows_length(record):
+        return min(int(record.details[LENGTH]), record.horizon)
+    defined = [np.flatnonzero(~np.isnan(values)) for values in series.values()]
+    return max((int(steps[-1]) + 1 for steps in defined if len(steps)), default=record.steps)
+
+
+def knows_length(record: RunRecord) -> bool:
+    """Return whether the model has reported how many steps the run took."""
+    return record.horizon > 1 and isinstance(record.details.get(LENGTH), int)
+
+
+def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return the runs, with courses added to a sample of them.
+
+    A course is added for each metric that is the last value of a series.
+
+    In a study of interventions, courses begin at the first intervention, because the warm-up is not
+    a result.
+    """
+    ended = [record for record in records if record.metrics]
+    if not ended or not OwnEntries.of(stored_model(ended[0].config["model"])).has_series:
+        return list(records)
+    meanings = meanings_of(records)
+    known = metric_names(ended)
+    shown = [*meanings.main(known), *meanings.beyond_limit(known)][:MAX_WITH_COURSES]
+    n_values = len(shown) * max(record.steps for record in ended)
+    n_runs = min(MOST_COURSES, max(FEWEST_COURSES, VALUES_OF_COURSES // max(n_values, 1)))
+    sample = _sample(ended, n_runs)
+    stored = stored_series(ledger, sample)
+    names = {name: stored[name] for name in shown if name in stored}
+    if not names:
+        return list(records)
+    courses: dict[int, dict[str, Course]] = {}
+    mismatched = set[str]()
+    with_steps = set[str]()
+    start = first_change(ended)
+    for record, series in series_of(ledger, sample, set(names.values())):
+        run_courses = courses[record.number] = {}
+        for name, key in names.items():
+            values = series.get(key, np.empty(0))
+            after_change = np.where(np.arange(len(values)) < start, np.nan, values)
+            course = course_of(after_change)
+            if course:
+                run_courses[name] = course
+                with_steps.update([name] if course.last_step > course.first_step else [])
+                mismatched.update([] if _ends_with(record, name, values) else [name])
+    kept = with_steps - mismatched
+    runs = list(records)
+    for index, run in enumerate(runs):
+        run_courses = courses.get(run.number, {})
+        if run_courses:
+            runs[index] = replace(
+                run, courses={name: run_courses[name] for name in run_courses.keys() & kept}
+            )
+    return runs
+
+
+def _sample(runs: Sequence[RunRecord], n: int) -> list[RunRecord]:
+    """Return about `n` runs: the first replicates of points that are scattered over the experiment.
+
+    Taking every k-th point would be biased, because in a grid those points may all have the same
+    value of a factor.
+    """
+    points: dict[str, list[RunRecord]] = {}
+    for run in runs:
+        points.setdefault(run.label, []).append(run)
+    point_runs = list(points.values())
+    n_points = min(len(point_runs), n // min(2, len(point_runs[0])))  # two reveal variation
+    chosen = np.random.default_rng(0).permutation(len(point_runs))[:n_points]
+    return [run for index in sorted(chosen) for run in point_runs[index][: n // n_points]]
+
+
+def _ends_with(record: RunRecord, metric: str, values: Values) -> bool:
+    """Return whether a metric is the last value of a series.
+
+    A model may report a different value under the same name when it ends.
+    """
+    last = record.details.get(LAST_COLLECTED, {}).get(metric, record.metrics.get(metric))
+    return last is None or math.isclose(values[~np.isnan(values)][-1], last)

@@ -1,0 +1,4 @@
+"""The tables that runs have recorded, such as that of their agents.
+
+`run_tables` reads them, and `table_metrics` computes a number for each run from them.
+"""

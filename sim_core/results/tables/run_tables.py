@@ -1,0 +1,220 @@
+"""Read one table of many runs, a run at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import cached_property
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.results.frame import plain_factors, runs_frame
+from quorumlab.sim_core.results.records.record import RunRecord, part_column
+from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
+from quorumlab.sim_core.runs.records.stored import (
+    EMPTY,
+    FINAL_AGENTS,
+    Description,
+    descriptions,
+    table_file,
+)
+from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.small_files import StoredFile
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
+
+LAST = -1
+"""In a list of steps, this stands for each run's last collection."""
+
+
+class Part(NamedTuple):
+    """The table of one run."""
+
+    run: RunRecord
+    file: StoredFile
+    stored: Description
+
+
+def table_names(records: Iterable[RunRecord]) -> list[str]:
+    """Return the names of the tables that any of the runs has."""
+    return sorted({name for record in records for name in descriptions(record.details)})
+
+
+class RunTables:
+    """The tables with a given name, from all runs that have a valid result."""
+
+    def __init__(
+        self, workspace: Path, records: Sequence[RunRecord], name: str, *, at_end: bool = False
+    ) -> None:
+        """Locate the tables, without reading them.
+
+        Args:
+            workspace: The workspace that holds the runs' files.
+            records: The runs. Only finished runs are used.
+            name: The name of the table.
+            at_end: Whether to use a run's final agents, if stored, instead of its collected agents.
+
+        Raises:
+            UserError: no run has such a table.
+        """
+        self.name = name
+        self.parts = list[Part]()
+        self.lacking = list[RunRecord]()
+        self.empty: list[RunRecord] = []
+        """Runs that returned an empty list instead of the table."""
+        files = RunFiles(workspace)
+        for run in (record for record in records if record.state == State.FINISHED):
+            run_tables = descriptions(run.details)
+            if name in run_tables:
+                final = name.removesuffix("agents") + FINAL_AGENTS
+                key = final if at_end and final in run_tables else name
+                folder = files.of(run.run_id, run.horizon, run.attempt)
+                self.parts.append(
+                    Part(run, StoredFile(folder, table_file(key, run_tables)), run_tables[key])
+                )
+            elif name in run.details.get(EMPTY, ()):
+                self.empty.append(run)
+            else:
+                self.lacking.append(run)
+        if self.empty and not self.parts:
+            raise UserError(f"the table {shown(name)} is empty in all runs", subjects=(name,))
+        if not self.parts:
+            raise UserError(
+                f"no finished run has the table {shown(name)}. They have: {listed(table_names(self.lacking)) or 'none'}",
+                subjects=(name,),
+                advice="For agents without reporters, set 'collect.attributes=[agents.NAME]'. "
+                "Runs from before quorumlab 0.4.0 have no tables: run them again with fresh=true",
+            )
+
+    @cached_property
+    def _schemas(self) -> dict[str, pa.Schema]:
+        schemas = {}
+        for part in self.parts:
+            if part.stored.schema not in schemas:
+                with self.reading(part):
+                    schemas[part.stored.schema] = pq.read_schema(part.file.source())
+        return schemas
+
+    @cached_property
+    def schema(self) -> pa.Schema:
+        """The columns of all runs."""
+        return common_schema(self._schemas.values())
+
+    def is_common(self, part: Part) -> bool:
+        """Return whether a run's file has the common schema of all runs."""
+        return bool(self._schemas[part.stored.schema].equals(self.schema))
+
+    @contextmanager
+    def reading(self, part: Part) -> Iterator[None]:
+        """Raise a `WorkspaceError` with advice if the block cannot read the part's file."""
+        try:
+            yield
+        except (OSError, pa.ArrowInvalid) as error:
+            raise WorkspaceError(
+                f"the table {self.name} in {part.file.path} is missing or damaged",
+                advice=f"To restore it: quorumlab replay {part.run.run_id[:12]}",
+            ) from error
+
+    def read(
+        self, part: Part, columns: Iterable[str] | None = None, steps: Iterable[float] | None = None
+    ) -> pa.Table:
+        """Return some columns and steps of a run's table, converted to the common types."""
+        names = self.schema.names if columns is None else list(dict.fromkeys(columns))
+        stored_names = self._schemas[part.stored.schema].names
+        with self.reading(part), pq.ParquetFile(part.file.source(), pre_buffer=False) as file:
+            wanted = [name for name in stored_names if name in names]
+            if steps is None or not part.stored.rows:
+                table = file.read(wanted, use_threads=False)
+            else:
+                kept = [part.stored.last_step if step == LAST else step for step in steps]
+                table = _at_steps(file, wanted, np.array(kept, dtype=float))
+        return conformed(table, pa.schema(map(self.schema.field, names)))
+
+    @cached_property
+    def of_runs(self) -> pd.DataFrame:
+        """A row for each part, with the columns that distinguish its run from the other runs."""
+        runs = [part.run for part in self.parts]
+        keys = dict.fromkeys(key for run in runs for key in (*run.point, *(run.drawn or ())))
+        further = [*keys, "draw"] if runs[0].drawn else list(keys)
+        free = (key for key in further if key not in self.schema.names)
+        return runs_frame(runs)[["run_id", "label", *free, "replicate", "model_seed"]]
+
+    def _factors(self) -> pd.DataFrame:
+        """Return a row for each run, with its factors by their plain names and the study's part."""
+        runs = [part.run for part in self.parts]
+        taken = {*self.schema.names, *self.of_runs}
+        factors = plain_factors(runs, taken)
+        column = part_column(runs, {*taken, *factors})
+        if column is not None:
+            factors[column] = [run.origin.part for run in runs]
+        return factors
+
+    def frame(
+        self,
+        columns: Sequence[str] | None = None,
+        points: Collection[str] | None = None,
+        steps: Collection[float] | None = None,
+    ) -> pd.DataFrame:
+        """Return the rows of the runs of some points, with their labels and settings.
+
+        The last columns repeat the settings under their plain names, and give the study's part.
+
+        Raises:
+            UserError: there is no such column, or the table has no steps.
+        """
+        has_steps = self.parts[0].stored.last_step is not None
+        table_columns = self.schema.names[1:]
+        factors = self._factors()
+        expect_known("column", columns or (), [*table_columns, *self.of_runs, *factors])
+        if steps is not None and not has_steps:
+            raise UserError(f"the table {self.name} is not collected by step. Leave out steps")
+        if columns is not None:
+            keys = ["step", "agent", "agent_type"] if has_steps else []
+            table_columns = [name for name in (*keys, *columns) if name in table_columns]
+        indices = [
+            index
+            for index, part in enumerate(self.parts)
+            if points is None or part.run.label in points
+        ]
+        tables = [
+            self.read(self.parts[index], ["replicate", *table_columns], steps)
+            for index in indices or [0]
+        ]
+        # If no run is chosen, the first run has been read only for the types of its columns.
+        sizes = [len(table) for table in tables] if indices else [0]
+        rows = np.repeat(indices or [0], sizes)
+        combined = pa.concat_tables(tables).slice(0, len(rows)).drop_columns("replicate")
+        data: pd.DataFrame = combined.to_pandas()
+        for column in combined.schema:
+            if pa.types.is_list(column.type) and pa.types.is_list(column.type.value_type):
+                data[column.name] = pd.Series(map(_stacked, data[column.name]), dtype=object)
+        runs = self.of_runs.iloc[indices]
+        named = {key: pd.Categorical(runs[key], runs[key].unique()) for key in ("run_id", "label")}
+        run_columns: pd.DataFrame = runs.assign(**named).loc[rows].reset_index(drop=True)
+        return pd.concat([run_columns, data, factors.take(rows).reset_index(drop=True)], axis=1)
+
+
+def _at_steps(file: pq.ParquetFile, columns: Sequence[str], steps: Any) -> pa.Table:
+    step_column = file.schema.names.index("step")
+    groups = []
+    for number in range(file.num_row_groups):
+        statistics = file.metadata.row_group(number).column(step_column).statistics
+        if statistics is None or ((statistics.min <= steps) & (steps <= statistics.max)).any():
+            groups.append(number)
+    table = file.read_row_groups(groups, list(dict.fromkeys(["step", *columns])), use_threads=False)
+    return table.filter(pa.array(np.isin(table["step"].to_numpy(), steps)))
+
+
+def _stacked(cell: Any) -> Any:
+    """Stack an array of arrays into one array, if all have the same shape."""
+    if not isinstance(cell, np.ndarray) or cell.dtype != object:
+        return cell
+    rows = list(map(_stacked, cell))
+    shapes = {getattr(row, "shape", None) for row in rows}
+    return np.stack(rows) if len(shapes) == 1 and None not in shapes else cell

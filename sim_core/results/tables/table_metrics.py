@@ -1,0 +1,410 @@
+"""Metrics from the tables of runs, such as `money.median` or `mean(trips.minutes)[van=2]`.
+
+Each run gives one value. The run is the unit of replication, never the row.
+
+The metric of a group is an ordinary name, such as `money.mean[side=east]`. `--group` only lists
+these names, so statistics, costs and searches need no code for groups. Groups use the table
+`final_agents` if it exists, because the group means would otherwise be inconsistent with the run's
+metric.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
+from quorumlab.sim_core.results.tables.run_tables import LAST, Part, RunTables, table_names
+from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.settings.metrics.expressions import (
+    IN_GROUP,
+    PERCENTILE,
+    Expression,
+    in_group,
+    parse_expression,
+)
+from quorumlab.sim_core.settings.metrics.meanings import directed
+from quorumlab.sim_core.settings.metrics.names import PREFIX
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
+
+SUMMARY = re.compile(rf"(.+)\.(mean|min|max|median|sum|std|count|{PERCENTILE})", re.DOTALL)
+KEYS = ("replicate", "step", "agent", "agent_type")
+MAX_GROUPS = 30
+MAX_BY_DEFAULT = 3
+
+
+class TableMetric(NamedTuple):
+    """A function of one column, in the rows that have certain values."""
+
+    table: RunTables
+    function: Expression
+    """The function to apply. Its `series` is the name of the column."""
+    where: tuple[tuple[str, str], ...]
+    over_steps: Expression | None = None
+    """If set, `function` gives a value for each step, and this expression reduces those values."""
+
+
+def is_number(kind: pa.DataType) -> bool:
+    """Return whether a column type is numeric or Boolean, so that the column has a mean."""
+    return bool(
+        pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind)
+    )
+
+
+def last_rows(table: RunTables, part: Part, columns: Iterable[str]) -> pa.Table:
+    """Return the agents of a run's last collection, or all rows of any other table."""
+    return table.read(part, columns, [LAST] if _has_agents(table) else None)
+
+
+def _has_agents(table: RunTables) -> bool:
+    return table.parts[0].stored.last_step is not None and "agent_type" in table.schema.names
+
+
+def _has_history(table: RunTables) -> bool:
+    return _has_agents(table) and not table.name.endswith(FINAL_AGENTS)
+
+
+def _has_all_steps(part: Part) -> bool:
+    return bool(part.run.config.get("collect", {}).get("every") == 1 or not part.stored.last_step)
+
+
+def groups_in(column: pa.ChunkedArray) -> Any:
+    """Return the group of each row as a string, or None."""
+    coded = column.combine_chunks().dictionary_encode(null_encoding="encode")
+    texts = list(map(_group_of, coded.dictionary.to_pylist()))
+    return np.array(texts, dtype=object)[coded.indices.fill_null(0).to_numpy()]
+
+
+def _group_of(value: object) -> str | None:
+    if value is None or value != value:  # NaN differs from itself
+        return None
+    if isinstance(value, float):
+        return str(value).removesuffix(".0")
+    return str(value)
+
+
+def _as_group(text: str, kind: pa.DataType) -> str:
+    """Convert a value that the user has typed to the form that `groups_in` produces."""
+    if pa.types.is_boolean(kind):
+        return {"0": "False", "1": "True"}.get(text, text.capitalize())
+    return re.sub(r"(\.\d*[1-9])0+$|\.0*$", r"\1", text) if is_number(kind) else text
+
+
+class TableMetrics:
+    """Finds and computes the metrics of some runs' tables."""
+
+    def __init__(self, workspace: Path, records: Sequence[RunRecord]) -> None:
+        self._records = records
+        self._workspace = workspace
+        self._known_groups: dict[tuple[str, str], set[str | None]] = {}
+        names = table_names(run for run in records if run.state == State.FINISHED)
+        self._tables = {name: RunTables(workspace, records, name, at_end=True) for name in names}
+
+    def parse(self, text: str) -> TableMetric | None:
+        """Return the metric of that name, or None if no table has its column.
+
+        Raises:
+            UserError: several tables have the column, the column is not numeric, or the group is
+                not a column.
+        """
+        columns = {
+            re.escape(column) for table in self._tables.values() for column in table.schema.names
+        }
+        known = rf"(?s)(.+?)\[({'|'.join(sorted(columns, reverse=True))})=(.*)\]"  # may have [ or =
+        grouped = re.fullmatch(known, text) or IN_GROUP.fullmatch(text)
+        name = grouped[1] if grouped else text
+        summary = SUMMARY.fullmatch(name)
+        function = Expression(summary[2], summary[1]) if summary else parse_expression(name)
+        if function is None or function.window or function.is_step or function.clock:
+            return None
+        over_steps = None
+        inner = SUMMARY.fullmatch(function.series)
+        if not summary and inner and self._place_of(function.series) is None:
+            over_steps = function
+            function = Expression(inner[2], inner[1])
+        place = self._place_of(function.series)
+        if place is None:
+            return None
+        table, column, where = place
+        if over_steps and not _has_history(table):
+            return None
+        kind = table.schema.field(column).type
+        if function.function != "count" and not (is_number(kind) or pa.types.is_null(kind)):
+            raise UserError(
+                f"{name}: the column {column} has no numbers. To count its values: "
+                f"--metric {function.series}.count --group {column}"
+            )
+        if grouped:
+            group_column = self._group_column(table, grouped[2])
+            where += ((group_column, _as_group(grouped[3], table.schema.field(group_column).type)),)
+        return TableMetric(table, replace(function, series=column), where, over_steps)
+
+    def expect_steps(self, name: str) -> None:
+        """Check that a metric of agents is unambiguous, and that the runs kept the steps it needs.
+
+        Raises:
+            UserError: the metric is ambiguous, or the runs have not kept their agents at every step.
+        """
+        metric = self.parse(name)
+        if metric is None or not _has_history(metric.table):
+            return
+        stepped = [part for part in metric.table.parts if part.stored.last_step]
+        if metric.over_steps and not all(map(_has_all_steps, stepped)):
+            raise UserError(
+                f"{name} covers all steps, but these runs have not kept their agents at every step",
+                advice="Run them with collect.every=1",
+            )
+        at_end = self.plain_name(name)
+        if at_end:
+            raise UserError(
+                f"{name} is ambiguous: it could be over the agents or over the steps",
+                advice=f"Write {at_end} for the agents at the end, or "
+                f"{metric.function.function}({at_end}) for all agents and steps",
+            )
+
+    def plain_name(self, name: str) -> str | None:
+        """Return `cash.max` for `max(cash)`, if the latter could also mean over the steps."""
+        metric = self.parse(name)
+        if metric is None or metric.over_steps or not _has_history(metric.table):
+            return None
+        function = metric.function
+        is_extreme = name.lstrip().startswith(("max(", "min(")) and not function.condition
+        if is_extreme and any(part.stored.last_step for part in metric.table.parts):
+            return f"{function.series}.{function.function}"
+        return None
+
+    def _place_of(self, name: str) -> tuple[RunTables, str, tuple[tuple[str, str], ...]] | None:
+        """Find `TABLE.COLUMN`, a column of `agents` or of one other table, or `TYPE.COLUMN`."""
+        for prefix, table in self._tables.items():
+            if name.startswith(f"{prefix}."):
+                column = _column(table, name[len(prefix) + 1 :])
+                if column:
+                    return table, column, ()
+        owners = [
+            table_name
+            for table_name, table in self._tables.items()
+            if table_name != "model"
+            and not table_name.endswith(FINAL_AGENTS)
+            and _column(table, name)
+        ]
+        if len(owners) > 1 and "agents" not in owners:
+            raise UserError(
+                f"{listed(owners)} all have the column {name}. Write {owners[0]}.{name}"
+            )
+        if owners:
+            table = self._tables["agents" if "agents" in owners else owners[0]]
+            return table, _column(table, name), ()
+        kind, _, attribute = name.partition(".")
+        agents = self._tables.get("agents")
+        if agents and _column(agents, attribute) and kind in self._values(agents, "agent_type"):
+            return agents, _column(agents, attribute), (("agent_type", kind),)
+        return None
+
+    def _group_column(self, table: RunTables, name: str) -> str:
+        column = _column(table, name) or name
+        expect_known("column", [column], table.schema.names[1:], f"the table {table.name}")
+        if pa.types.is_nested(table.schema.field(column).type):
+            raise UserError(
+                f"{name} contains lists, which cannot be used for grouping. Choose another column"
+            )
+        return column
+
+    def _groups(self, table: RunTables, column: str) -> set[str | None]:
+        """Return a column's values at the end. Reading stops beyond `MAX_GROUPS` values."""
+        if (table.name, column) not in self._known_groups:
+            groups = self._known_groups[table.name, column] = set()
+            for part in table.parts if column in table.schema.names else ():
+                groups.update(groups_in(last_rows(table, part, [column])[column]))
+                if len(groups - {None}) > MAX_GROUPS:
+                    break
+        return self._known_groups[table.name, column]
+
+    def _values(self, table: RunTables, column: str) -> list[str]:
+        groups = (text for text in self._groups(table, column) if text is not None)
+        return sorted(groups, key=lambda text: (len(text) if text.isdecimal() else 0, text))
+
+    def notes(self, names: Iterable[str]) -> list[str]:
+        """Return notes on the rows from which the metrics of tables are computed."""
+        notes = []
+        for table, _, where, over_steps in filter(None, map(self.parse, names)):
+            if not _has_agents(table):
+                rows = f"all rows of its table {table.name}"
+            elif over_steps:
+                rows = f"its {table.name} in each kept step"
+            else:
+                rows = f"its {table.name} at the end"
+            how_many = "one value for each group" if where else "one value"
+            notes.append(f"each run gives {how_many}, from {rows}")
+            for column, value in where:
+                values = self._values(table, column)
+                if value not in values and len(values) <= MAX_GROUPS:
+                    notes.append(
+                        f"no run has {column}={value}. There are: {listed(values) or 'none'}"
+                    )
+                if None in self._groups(table, column):
+                    notes.append(f"rows without a value of {column} are in no group")
+        return list(dict.fromkeys(notes))
+
+    def by_group(self, metrics: Sequence[str], group: str) -> list[str]:
+        """Return the name of each metric within each group, with its direction.
+
+        Without `metrics`, the means of a few columns are used.
+
+        Raises:
+            UserError: a metric does not come from a table, or its table has no such column.
+        """
+        names = []
+        for text, better in directed(metrics or self._usual(group)).items():
+            name = f"{text}.mean" if self._place_of(text) else text
+            metric = self.parse(name)
+            if metric is None:
+                raise UserError(
+                    f"{text} cannot be split into groups. Write COLUMN.mean, or likewise min, max, "
+                    f"median, sum, std, count or p90. {self._contents()}"
+                )
+            values = self._values(metric.table, self._group_column(metric.table, group))
+            if len(values) > MAX_GROUPS:
+                raise UserError(
+                    f"{group} has more than {MAX_GROUPS} values, too many for groups. Choose a "
+                    "column with fewer values, or group the rows yourself in Results.table"
+                )
+            if not values:
+                raise UserError(
+                    f"no row of the table {metric.table.name} has a value for {group} at the end "
+                    "of a run"
+                )
+            names += [
+                in_group(name, group, value) + (f":{better}" if better else "") for value in values
+            ]
+        return names
+
+    def _usual(self, group: str) -> list[str]:
+        table = next(
+            (
+                candidate
+                for table_name, candidate in self._tables.items()
+                if table_name != "model" and _column(candidate, group)
+            ),
+            None,
+        )
+        if table is None:
+            raise UserError(f"no table has the column {shown(group)}. {self._contents()}")
+        prefix = "" if table.name == "agents" else f"{table.name}."
+        numbers = [
+            column.name
+            for column in table.schema
+            if is_number(column.type) and column.name not in (*KEYS, group)
+        ]
+        return [f"{prefix}{name}.mean" for name in numbers[:MAX_BY_DEFAULT]] or [
+            f"{prefix}{group}.count"
+        ]
+
+    def _contents(self) -> str:
+        if not self._tables:
+            return (
+                "These runs have no tables. If they are from before 0.4.0, run them with fresh=true"
+            )
+        return "; ".join(
+            f"{name} has {listed(table.schema.names[1:])}" for name, table in self._tables.items()
+        )
+
+    def added(self, names: Iterable[str]) -> list[RunRecord]:
+        """Return the runs with each of the named metrics that their tables provide.
+
+        Raises:
+            UserError: see `parse`, or a file is missing.
+        """
+        metrics = {name: parsed for name in names if (parsed := self.parse(name))}
+        values: dict[int, Metrics] = {run.number: dict.fromkeys(metrics) for run in self._records}
+        for table in self._tables.values():
+            table_metrics = {
+                name: metric for name, metric in metrics.items() if metric.table is table
+            }
+            grouping = {column for metric in table_metrics.values() for column, _ in metric.where}
+            for part in table.parts if table_metrics else ():
+                rows = last_rows(
+                    table,
+                    part,
+                    [*grouping, *(metric.function.series for metric in table_metrics.values())],
+                )
+                groups = {column: groups_in(rows[column]) for column in grouping}
+                values[part.run.number] |= {
+                    name: _value(metric, rows, groups) for name, metric in table_metrics.items()
+                }
+            for name in (name for name, metric in table_metrics.items() if metric.over_steps):
+                history = RunTables(self._workspace, self._records, table.name)
+                for part, last in zip(history.parts, table.parts, strict=True):
+                    values[part.run.number][name] = _over_steps(
+                        table_metrics[name], history, part, last
+                    )
+            totals = {
+                name: 0.0
+                for name, metric in table_metrics.items()
+                if metric.function.function in ("count", "sum")
+            }
+            for run in table.empty:
+                values[run.number] |= totals
+        return with_metrics(self._records, lambda run: values[run.number] if run.metrics else {})
+
+
+def _column(table: RunTables, name: str) -> str:
+    """Return the column that a user means, or an empty string. The model's column is preferred."""
+    return next(
+        (column for column in (PREFIX + name, name) if column in table.schema.names[1:]), ""
+    )
+
+
+def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part) -> float | None:
+    """Return a run's value from its collections and final agents, without the initial state."""
+    if metric.over_steps is None or not _has_all_steps(part):
+        return None
+    grouping = [column for column, _ in metric.where]
+    columns = ["step", metric.function.series, *grouping]
+    n_steps = part.run.details.get("length")
+    rows = history.read(part, columns).sort_by("step")
+    row_steps = rows["step"].to_numpy()
+    steps = _collected_steps(np.unique(row_steps), part.stored.last_step or 0)
+    steps = steps[steps > 0] if n_steps else steps
+    starts = row_steps.searchsorted(steps)
+    ends = row_steps.searchsorted(steps, "right")
+    states = list(map(rows.slice, starts, ends - starts))
+    if last.file != part.file:
+        states.append(metric.table.read(last, columns))
+    series = [
+        _value(metric, state, {name: groups_in(state[name]) for name in grouping})
+        for state in states
+    ]
+    return metric.over_steps.evaluate(np.array(series[-(n_steps or 0) :], dtype=float))
+
+
+def _collected_steps(with_rows: Any, last: float) -> Any:
+    """Add the steps of the empty collections after the last agent has gone.
+
+    These collections have no rows, so they are assumed to continue at the previous interval.
+
+    >>> _collected_steps(np.array([0, 7]), 21).tolist()
+    [0, 7, 14, 21]
+    """
+    interval = with_rows[-1] - with_rows[-2] if len(with_rows) > 1 else 1
+    later = np.arange(with_rows[-1] if len(with_rows) else last, last, interval)
+    return np.unique([*with_rows, *later, last])
+
+
+def _value(metric: TableMetric, rows: pa.Table, groups: Mapping[str, Any]) -> float | None:
+    function = metric.function
+    column = rows[metric.function.series]
+    is_in = ~column.is_null(nan_is_null=True).to_numpy()
+    for name, value in metric.where:
+        is_in &= groups[name] == value
+    if function.function == "count" or (function.function == "sum" and not is_in.any()):
+        return float(is_in.sum())
+    return function.evaluate(column.cast(pa.float64(), safe=False).to_numpy()[is_in])

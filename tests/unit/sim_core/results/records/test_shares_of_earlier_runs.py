@@ -1,0 +1,37 @@
+"""A run of an earlier release has not kept its categories, so its shares are missing."""
+
+from quorumlab.sim_core.results.records.categories import with_shares
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.text.doubts import Doubt
+
+
+def run(metrics, **details):
+    numbers = dict.fromkeys(("number", "point_index", "replicate", "seed", "ledger_rows"), 0)
+    steps = dict.fromkeys(("steps", "steps_executed", "resumed_from_step", "horizon"), 1)
+    times = {"wall_seconds": 0.0, "claimed_at": 0.0}
+    names = {"run_id": "a", "label": "base", "state": "finished", "ledger_head": None}
+    fields = numbers | steps | times | names
+    return RunRecord(**fields, point={}, config={}, metrics={"n": 1.0} | metrics, details=details)
+
+
+def shares(runs, name):
+    return [each.metrics[name] for each in with_shares(runs, [name])]
+
+
+def test_a_dropped_string_is_missing_and_none_is_zero():
+    dropped = Doubt("not-kept", "Not kept: {subjects}.", ("winner",))
+    runs = [
+        run({}, categories={"winner": "wolves"}),
+        run({}, categories={"winner": "sheep"}),
+        run({"winner": None}),
+        run({}, warnings=[dropped.to_json()]),
+        run({}, warnings=[str(dropped)]),
+    ]
+    assert shares(runs, "winner=wolves") == [1, 0, 0, None, None]
+
+
+def test_a_code_without_its_name_is_missing_but_a_real_number_is_not():
+    coded = [run({"end": 2.0}, categories={"end": "WON"}), run({"end": 2.0})]
+    assert shares(coded, "end=WON") == [1, None]
+    mixed = [run({}, categories={"day": "never"}), run({"day": 12.0})]
+    assert shares(mixed, "day=never") == [1, 0]
