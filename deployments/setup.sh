@@ -41,7 +41,7 @@ rm -f "$venv/prefect.db" "$venv/prefect.new.db" "$venv"/mlflow.db* "$venv/mlflow
 PREFECT_HOME=$PWD/$venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$venv/prefect.new.db \
     "$venv/bin/prefect" server database upgrade -y >/dev/null && mv "$venv/prefect.new.db" "$venv/prefect.db" &
 MLFLOW_DISABLE_TELEMETRY=true "$venv/bin/python" -c \
-    "import pathlib, quorumlab.tasks.mlflow.database as m; m.provide_database(pathlib.Path('$venv'))" 2>/dev/null || true
+    "import pathlib, quorumlab.tasks.mlflow.store.database as m; m.provide_database(pathlib.Path('$venv'))" 2>/dev/null || true
 wait
 [ -f "$venv/prefect.db" ] && [ -f "$venv/mlflow.db" ] ||
     echo "make: the templates were not created; the first experiment of each workspace takes longer" >&2

@@ -26,10 +26,13 @@ from rich.table import Table
 from quorumlab.flows.job_choice import JOBS
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.deletion import delete_unused, unused_attempts
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
-from quorumlab.sim_core.ledger.extensions import earlier_experiment
-from quorumlab.sim_core.ledger.retention import (
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.deletion import delete_unused, unused_attempts
+from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment
+from quorumlab.sim_core.ledger.upkeep.retention import (
     compact,
     drop_checkpoints,
     find_garbage,
@@ -37,10 +40,10 @@ from quorumlab.sim_core.ledger.retention import (
     shorten_log,
     size_of,
 )
-from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.ledger.shorter_tables import delete_shorter_tables, sizes_of_shorter_tables
-from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.shorter_tables import (
+    delete_shorter_tables,
+    sizes_of_shorter_tables,
+)
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
@@ -49,11 +52,11 @@ from quorumlab.sim_core.settings.ledger import RetentionConfig
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.versions.copies import abandoned, remove_abandoned
-from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
+from quorumlab.sim_core.versions.private_copy.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 
 REPORT = "clean-up.json"
 """The file that records the time and result of the last clean-up."""

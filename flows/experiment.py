@@ -36,8 +36,8 @@ from quorumlab.flows.failed_extension import extension_failed, way_back
 from quorumlab.flows.lost_tables import restore_lost_tables
 from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
-from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.extensions import has_lost_results, set_extension_aside
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage

@@ -2,7 +2,7 @@
 
 An *extension* adds points, replicates or steps to a stored experiment under the same name. The user
 must not lose the existing result, so the stage `register` first saves the earlier state in the
-ledger (`sim_core.ledger.extensions`). That state is restored in three cases:
+ledger (`sim_core.ledger.upkeep.extensions`). That state is restored in three cases:
 
 - Runs that had a result fail in their additional steps. `flows.experiment` then restores the
   experiment immediately, keeps the extension under another name, and raises `ExtensionFailed`.
@@ -25,10 +25,10 @@ from collections.abc import Mapping
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiment_locks import present
-from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment, go_back
 from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.machine import shell

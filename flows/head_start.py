@@ -2,7 +2,7 @@
 
 A sweep needs processes for Prefect's server, Great Expectations, MLflow, plotting and the workers.
 These processes share most of their libraries, so the driver imports the libraries once and forks
-the processes (see `tasks.fork_servers`). The processes for Prefect's server and Great Expectations
+the processes (see `tasks.processes.fork_servers`). The processes for Prefect's server and Great Expectations
 take longest to import their remaining code, so they are started immediately, while the model is
 being loaded and tested.
 
@@ -21,7 +21,12 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.flows.environment import expect_usable_by_prefect, prepare_environment
-from quorumlab.tasks.fork_servers import allow_forks, fork_server, importing_for_children, may_fork
+from quorumlab.tasks.processes.fork_servers import (
+    allow_forks,
+    fork_server,
+    importing_for_children,
+    may_fork,
+)
 
 OF_WORKERS = ("quorumlab.tasks.executors.worker_process",)
 OF_THE_COMMAND = ("quorumlab.flows.config.compose", "quorumlab.flows.launch")

@@ -51,8 +51,8 @@ from quorumlab.flows.stored_runs_check import Say, expect_same_variables, renewa
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_in_parts
-from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
@@ -64,16 +64,16 @@ from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import expect_unix
 from quorumlab.tasks.execution.single_runs import first_runs_of, may_run_once
+from quorumlab.tasks.guards.shared_seeds import expect_own_seeds_ahead
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.history.stored_replicates import has_run_once
-from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.groups import expect_callers_place
+from quorumlab.tasks.mlflow.store.client import tracking_address
 from quorumlab.tasks.monitoring.exporters import expect_trace_exporter
 from quorumlab.tasks.monitoring.profilers import expect_profiler
 from quorumlab.tasks.name import NamedPlan, name_plan
 from quorumlab.tasks.plan import plan_experiment
-from quorumlab.tasks.shared_seeds import expect_own_seeds_ahead
 
 if TYPE_CHECKING:
     from quorumlab.flows.slurm.jobs import Job

@@ -23,8 +23,7 @@ from quorumlab.flows.deployed.field_types import Study
 from quorumlab.flows.deployed.run_names import given_name
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
-from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
+from quorumlab.sim_core.ledger.access import find_experiment, note_flow_run, opened
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig

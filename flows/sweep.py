@@ -40,11 +40,10 @@ from quorumlab.flows.deployed.field_types import (
     Topology,
 )
 from quorumlab.flows.environment import worker_overrides, workspace_folder
-from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.ledger.access import experiment_called, opened
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs
 from quorumlab.tasks.prefect.artifacts import verdict_rows
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 
 
 @flow(name="quickstart", persist_result=False)

@@ -83,7 +83,7 @@ class ModelSettings(Frozen):
     simulation: StepsSection = StepsSection()
     interpolations: SkipJsonSchema[dict[str, Any]] = Field({}, exclude_if=not_, repr=False)
     """How values follow those that are drawn or searched for: their `texts` by dotted key, and the
-    `context` of values from outside these settings. Filled in automatically; see `runs/derived.py`."""
+    `context` of values from outside these settings. Filled in automatically; see `runs/points/derived.py`."""
 
 
 def copied(values: Any) -> Any:

@@ -20,9 +20,10 @@ experiment resumable. Suppose that a command is killed after 70 of 100 runs. Whe
 the command, it goes through all stages again, simulates the 30 missing runs, and reports the answer
 for all 100.
 
-`child_process` starts workers and quorumlab's other child processes, as forks if possible
-(`fork_servers`). `prepared_pool` provides child processes that call slow libraries. `monitoring`
-collects logs and measures resource usage. `service_processes` finds the services of `quorumlab up`,
-and `service_tokens` logs in to them. `result_folder` keeps the stages from overwriting a result
-that the user has edited.
+`read_table` takes the place of the stages before `compare` if the results come from another program.
+
+The other packages serve several stages. `executors` provides the workers, and `processes` starts
+them and quorumlab's other child processes. `guards` refuses an experiment that would fill the disk
+or repeat a seed. `monitoring` collects logs and measures resource usage, and `services` finds what
+`quorumlab up` has started.
 """

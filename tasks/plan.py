@@ -17,8 +17,8 @@ from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.point_maker import expect_whole_runs
+from quorumlab.sim_core.runs.points.slices import settings_of_point
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.runs.slices import settings_of_point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.tasks.executors.capacity import refuse_what_does_not_fit

@@ -10,19 +10,19 @@ from typing import Any, cast
 
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file
+from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_file
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
-from quorumlab.tasks.mlflow.client import patiently
-from quorumlab.tasks.mlflow.descriptions import describe_experiment
+from quorumlab.tasks.mlflow.contents.descriptions import describe_experiment
 from quorumlab.tasks.mlflow.job import Published, Written, job_of
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
+from quorumlab.tasks.mlflow.store.client import patiently
 from quorumlab.tasks.outcome import Outcome, Publication
-from quorumlab.tasks.result_folder import VERDICT
+from quorumlab.tasks.report.result_folder import VERDICT
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs, steps_source
 

@@ -6,8 +6,8 @@ from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import NOT_COMPARED
-from quorumlab.sim_core.ledger.extensions import forget_earlier
-from quorumlab.sim_core.ledger.validation_report import ValidationReport
+from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
+from quorumlab.sim_core.ledger.upkeep.extensions import forget_earlier
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.history import History

@@ -190,7 +190,7 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
 def _params_and_metrics(run: Any) -> tuple[dict[str, str], dict[str, float]]:
     """Return a run's parameters and metrics, except those that quorumlab adds for MLflow's UI."""
     from quorumlab.tasks.mlflow.additions import lasting_metrics
-    from quorumlab.tasks.mlflow.names import published_results, published_settings
+    from quorumlab.tasks.mlflow.contents.names import published_results, published_settings
 
     metrics = lasting_metrics(run)
     if "quorumlab.kind" not in run.data.tags:
@@ -199,7 +199,7 @@ def _params_and_metrics(run: Any) -> tuple[dict[str, str], dict[str, float]]:
 
 
 def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:
-    from quorumlab.tasks.mlflow.client import mlflow_client, tracking_address
+    from quorumlab.tasks.mlflow.store.client import mlflow_client, tracking_address
 
     address = os.environ.get("MLFLOW_TRACKING_URI")
     tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local")

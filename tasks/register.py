@@ -15,9 +15,9 @@ from functools import partial
 from itertools import count
 from typing import Any
 
-from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back, keep_earlier
 from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment, go_back, keep_earlier
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
@@ -27,7 +27,7 @@ from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.metrics.meanings import as_json
-from quorumlab.tasks.disk_space import note_on_tables, without_result
+from quorumlab.tasks.guards.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.name_use import Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
@@ -66,7 +66,7 @@ def register(session: Session, plan: Plan) -> Plan:
     # The experiment's creation time is also used to identify its failed runs in MLflow.
     began = existing.created_at if existing else None
     if use.way == Way.REPLACE:
-        from quorumlab.sim_core.ledger.deletion import delete_experiment
+        from quorumlab.sim_core.ledger.upkeep.deletion import delete_experiment
         from quorumlab.tasks.history.deleted_files import remove_files
 
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))

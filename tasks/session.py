@@ -17,10 +17,10 @@ from typing import Any
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import OwnershipLost
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
+from quorumlab.sim_core.ledger.database.location import remember_ledger
+from quorumlab.sim_core.ledger.database.operations import Operations
 from quorumlab.sim_core.ledger.experiment_locks import Presence, present
-from quorumlab.sim_core.ledger.location import remember_ledger
-from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
@@ -30,7 +30,7 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders import temporary
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.system.log import BothLoggers
-from quorumlab.sim_core.versions import copies
+from quorumlab.sim_core.versions.private_copy import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry
 from quorumlab.tasks.outcome import Outcome

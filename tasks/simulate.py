@@ -32,7 +32,7 @@ from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.answers.tables import ReportTable
-from quorumlab.sim_core.ledger.retention import remove_garbage
+from quorumlab.sim_core.ledger.upkeep.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
 from quorumlab.sim_core.methods.choice import method_of, questions_of
 from quorumlab.sim_core.methods.history import History
@@ -44,8 +44,8 @@ from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.metric_settings import named_metrics
-from quorumlab.sim_core.versions.copies import remove_abandoned
-from quorumlab.sim_core.versions.delivery import Delivery
+from quorumlab.sim_core.versions.delivering.delivery import Delivery
+from quorumlab.sim_core.versions.private_copy.copies import remove_abandoned
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Adaptation, Batch
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
@@ -62,11 +62,11 @@ from quorumlab.tasks.execution.stored_progress import announce_round
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.executors.open_executor import describe_start, open_executor
+from quorumlab.tasks.guards.shared_seeds import SeedWatch, refusing_shared_seeds
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.shared_seeds import SeedWatch, refusing_shared_seeds
 
 POLL_SECONDS = 1.0
 SHARED_POLL_SECONDS = 0.25

@@ -17,18 +17,18 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.errors import RunInvalid
-from quorumlab.sim_core.ledger.coverage import report_on
+from quorumlab.sim_core.ledger.checks.coverage import report_on
+from quorumlab.sim_core.ledger.checks.validation import changed_runs, find_failures, finished_runs
+from quorumlab.sim_core.ledger.checks.validation_report import Failure, ValidationReport, tally
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.ledger.validation import changed_runs, find_failures, finished_runs
-from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, tally
 from quorumlab.sim_core.model_interface.rules import CHAIN
 from quorumlab.sim_core.runs.run_row import DESCRIBED, RunRow, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.tasks.guards.shared_seeds import expect_own_seeds, refusing_shared_seeds
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.shared_seeds import expect_own_seeds, refusing_shared_seeds
 from quorumlab.tasks.validation.files import has_suites
 from quorumlab.tasks.validation.ledger_rules import VALIDATOR, Checked, with_suites, with_suites_in
 

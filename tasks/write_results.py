@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.answers.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
+from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
-from quorumlab.sim_core.ledger.validation_report import ValidationReport
 from quorumlab.sim_core.results.frame import runs_frame
 from quorumlab.sim_core.results.records.metric_columns import as_dict
 from quorumlab.sim_core.results.records.record import RunRecord
@@ -39,9 +39,9 @@ from quorumlab.tasks.report.json_files import reading_json, write_json
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
 from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
+from quorumlab.tasks.report.result_folder import PAGE, VERDICT, ResultFolder
 from quorumlab.tasks.report.study_figures import RECORD as OF_FIGURES
 from quorumlab.tasks.report.study_figures import draw_figures
-from quorumlab.tasks.result_folder import PAGE, VERDICT, ResultFolder
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 

@@ -25,7 +25,7 @@ from quorumlab.sim_core.errors import DashboardStale, QuorumlabError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_markdown
-from quorumlab.tasks.service_processes import MLFLOW, PREFECT, address_of, password_of
+from quorumlab.tasks.services.service_processes import MLFLOW, PREFECT, address_of, password_of
 
 Answer = TypeVar("Answer")
 Arguments = TypeVarTuple("Arguments")

@@ -16,7 +16,7 @@ from quorumlab.tasks.monitoring.issues import SEVERITIES
 from quorumlab.tasks.monitoring.sampling import read_issues
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.report.json_files import reading_json
-from quorumlab.tasks.service_processes import read_services
+from quorumlab.tasks.services.service_processes import read_services
 
 MAX_EXPERIMENTS = 50
 OF_THE_MOMENT = ("cpu", "throughput", "slow ledger")

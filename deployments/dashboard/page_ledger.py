@@ -12,8 +12,8 @@ from quorumlab.dashboard import components as ui
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.adversaries import Ballot
 from quorumlab.sim_core.built_in.engine.consensus import Outcome
+from quorumlab.sim_core.ledger.checks.verify import verify_run
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.text.escaping import for_markdown
 
 MAX_NAMES = 12

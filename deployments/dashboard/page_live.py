@@ -14,15 +14,15 @@ from quorumlab.flows.services.experiment_pages import experiment_pages
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, links_on
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
-from quorumlab.sim_core.ledger.counts import RunCounts, run_counts
+from quorumlab.sim_core.ledger.progress import RunCounts, run_counts
 from quorumlab.sim_core.ledger.run_queries import HAS_ERROR, count_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
-from quorumlab.tasks.result_folder import PAGE
-from quorumlab.tasks.service_processes import MLFLOW, address_of
+from quorumlab.tasks.report.result_folder import PAGE
+from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import IN_PREFECT
 
 MIN_SAMPLES = 3

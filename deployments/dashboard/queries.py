@@ -12,9 +12,9 @@ from sqlalchemy import event, func, select
 from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.built_in.adapter.model import NETWORK
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
-from quorumlab.sim_core.ledger.engine import open_for_reading
+from quorumlab.sim_core.ledger.database.engine import open_for_reading
+from quorumlab.sim_core.ledger.database.location import read_ledger_settings
 from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, OWN_COLUMNS
-from quorumlab.sim_core.ledger.location import read_ledger_settings
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.results.results import collect_results

@@ -17,8 +17,8 @@ from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.history.night_pages import verdict_in
 from quorumlab.tasks.history.night_verdict import FILE
+from quorumlab.tasks.report.result_folder import PAGE
 from quorumlab.tasks.report.so_far import SoFar
-from quorumlab.tasks.result_folder import PAGE
 
 MAX_RUNS = 100_000
 HEIGHT = 1_000

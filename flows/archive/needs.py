@@ -54,7 +54,7 @@ from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.fingerprints import MISSING, code_cells, files_at
-from quorumlab.sim_core.versions.git import tracked_in
+from quorumlab.sim_core.versions.freezing.git import tracked_in
 from quorumlab.sim_core.versions.mentions import QUOTED, SCRIPTS, SETTINGS, absolute, words_in
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.use import MAX_PATHS, Contents, Use, UsedFiles

@@ -32,12 +32,11 @@ import numpy as np
 
 from quorumlab.flows.archive.environment import own_differences, with_todays_libraries
 from quorumlab.flows.stored_plan import stored_plan
-from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.needs import Needs
-from quorumlab.sim_core.runs.batch import RunError
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.same_run import (
@@ -48,8 +47,9 @@ from quorumlab.sim_core.runs.same_run import (
     Tolerance,
     compare_contents,
 )
-from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.steps.series import decode_values
+from quorumlab.sim_core.runs.worker.batch import RunError
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings.experiment import ExecutorConfig
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings

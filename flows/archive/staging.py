@@ -22,10 +22,10 @@ from quorumlab.flows.archive.project import ProjectFiles
 from quorumlab.flows.archive.records import Records
 from quorumlab.flows.archive.settings import add_named_files, named_files, portable
 from quorumlab.flows.archive.tables import withheld_tables
-from quorumlab.sim_core.ledger.copying import copy_experiments
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.copying import copy_experiments
 from quorumlab.sim_core.model_interface.registry import MODELS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.system.folders.project import project_folder

@@ -300,7 +300,7 @@ def status(
     """Show the progress of experiments and why runs failed."""
     from quorumlab.flows.cli.commands.inspect import show_experiments, show_runs
     from quorumlab.flows.slurm.status import show_jobs
-    from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+    from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
     from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
     from quorumlab.tasks.mlflow.messenger import end_left_runs
 

@@ -111,7 +111,7 @@ def plot(
     quorumlab plot shop --x speed --y wait --color tills -o wait.pdf
     """
     from quorumlab.flows.cli.commands import plot as command
-    from quorumlab.sim_core.runs.slices import parse_where
+    from quorumlab.sim_core.runs.points.slices import parse_where
     from quorumlab.sim_core.settings.experiment import validated
     from quorumlab.sim_core.settings.figures import Figure
     from quorumlab.sim_core.tables.request import Request

@@ -132,7 +132,7 @@ def compare(
 
     quorumlab compare results.csv --point policy --seed seed
     """
-    from quorumlab.sim_core.runs.slices import parse_where
+    from quorumlab.sim_core.runs.points.slices import parse_where
     from quorumlab.sim_core.text.escaping import csv_text, for_json
     from quorumlab.tasks.read_table import MLFLOW, is_table
 

@@ -30,7 +30,7 @@ def up(
     Running services are left alone. If a port is in use, the next free one is used.
     """
     from quorumlab.flows.services.start_stop import start_services
-    from quorumlab.tasks.service_processes import DASHBOARD, MLFLOW, PREFECT, RAY
+    from quorumlab.tasks.services.service_processes import DASHBOARD, MLFLOW, PREFECT, RAY
 
     ports = {PREFECT: prefect_port, MLFLOW: mlflow_port, DASHBOARD: dashboard_port, RAY: ray_port}
     start_services(workspace, Console(), ports)

@@ -22,11 +22,11 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorumlab.flows.config.sweeps import key_of
-from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file, sqlite_url
+from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_file, sqlite_url
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.experiment import WITH_PASSWORD, CallersPlace
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.mlflow.client import load_mlflow
+from quorumlab.tasks.mlflow.store.client import load_mlflow
 
 
 def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> ExperimentConfig:

@@ -56,11 +56,11 @@ from quorumlab.flows.config.values import (
 )
 from quorumlab.flows.config.variables import check_variables
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.model_interface.registry import experiment_config
-from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import drawn_ends
+from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.messages import expect_known, shortened

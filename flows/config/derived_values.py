@@ -7,7 +7,7 @@ must also get a staff of 3, and not the number that Hydra resolved.
 1. `interpolations_in` adds the unresolved interpolations to the field `interpolations` of the
    model's settings. If the interpolations refer to values outside the model's sections, those
    values are added too.
-2. `sim_core.runs.derived` evaluates those interpolations whenever a value is set. That module
+2. `sim_core.runs.points.derived` evaluates those interpolations whenever a value is set. That module
    supports only plain references and formulas. If a key can be set only through Hydra,
    `why_composed` returns the reason.
 3. `with_needed_interpolations` finally drops the interpolations that do not depend on any key set
@@ -23,7 +23,8 @@ from typing import Any
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.derived import (
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.points.derived import (
     ABSENT,
     INTERPOLATIONS,
     Values,
@@ -35,7 +36,6 @@ from quorumlab.sim_core.runs.derived import (
     part_at,
     sources_in,
 )
-from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 
 WITHOUT_EFFECT = {"workspace", "resources"}

@@ -16,10 +16,10 @@ from quorumlab.flows.config.values import load_values
 from quorumlab.flows.config.variables import decides_the_process
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import planner_of
-from quorumlab.sim_core.runs.derived import following
-from quorumlab.sim_core.runs.designs import ends_of, listed_rows, make_design
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at
+from quorumlab.sim_core.runs.points.derived import following
+from quorumlab.sim_core.runs.points.designs import ends_of, listed_rows, make_design
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import (
     NoDesign,

@@ -9,8 +9,8 @@ from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.overrides import as_name
 from quorumlab.flows.config.sweeps import is_choice
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.runs.slices import PART
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import PART
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY
 

@@ -26,7 +26,7 @@ from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import model_names
 from quorumlab.sim_core.model_process.programs import is_script, parts_of
-from quorumlab.sim_core.runs.formulas import (
+from quorumlab.sim_core.runs.points.formulas import (
     START,
     interpolations,
     with_interpolations,

@@ -38,7 +38,7 @@ from quorumlab.flows.config.study_model import (
 )
 from quorumlab.flows.config.title_strings import with_literal_titles
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.formulas import NEEDS_QUOTES, START
+from quorumlab.sim_core.runs.points.formulas import NEEDS_QUOTES, START
 from quorumlab.sim_core.text.decoding import NotUtf8, decoded
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml

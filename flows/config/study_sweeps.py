@@ -24,7 +24,7 @@ from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.overrides import for_hydra, override_value, quoted, refuse_hostile
 from quorumlab.flows.config.sweeps import expand, key_of, values_of
 from quorumlab.flows.config.values import checked_points, in_point
-from quorumlab.sim_core.runs.derived import is_within
+from quorumlab.sim_core.runs.points.derived import is_within
 
 WHOLE_STUDY = ""
 """Stands for the part of a line in `hydra.sweeper.params`, which applies to all points."""

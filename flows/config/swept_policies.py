@@ -24,7 +24,7 @@ from quorumlab.flows.config.overrides import for_hydra
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.registered import CLASSES, OF_VALUES
 from quorumlab.flows.config.sweeps import values_of
-from quorumlab.sim_core.runs.derived import is_within
+from quorumlab.sim_core.runs.points.derived import is_within
 from quorumlab.sim_core.user_models.settings.intervention import SECTION, STEP
 
 LENGTH = "simulation.steps"

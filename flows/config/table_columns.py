@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 from quorumlab.sim_core.user_models.binding.seeds import SET_PER_REPLICATE

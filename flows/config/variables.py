@@ -12,8 +12,8 @@ from hydra.errors import ConfigCompositionException
 
 from quorumlab.flows.config.derived_values import texts_in
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.points.derived import following, overlap
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.user_models.settings.external import ExternalExperiment

@@ -56,7 +56,7 @@ from quorumlab.flows.deployed.form_fields import (
 )
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.runs.derived import ABSENT, part_at
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.settings.intervention import SECTION
 

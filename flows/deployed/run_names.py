@@ -29,8 +29,8 @@ from prefect.runtime import flow_run
 
 from quorumlab.flows.config.overrides import as_name
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.extensions import MAX_NAME
-from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
+from quorumlab.sim_core.ledger.upkeep.extensions import MAX_NAME
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.locks import try_lock
 from quorumlab.tasks.prefect.flow_run_states import has_own_name

@@ -62,7 +62,7 @@ from quorumlab.flows.deployed.form_fields import (
 )
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.derived import is_within, part_at
+from quorumlab.sim_core.runs.points.derived import is_within, part_at
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import expect_known, listed, shown

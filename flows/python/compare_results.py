@@ -15,11 +15,10 @@ from rich.console import Console
 
 from quorumlab.flows.cli.commands.compare_against import compare_against
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.ledger.access import experiment_called, opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.runs.points.slices import Where
 
 
 def changes_frame(

@@ -37,7 +37,7 @@ from quorumlab.sim_core.figures.plotting.style import paper_style
 from quorumlab.sim_core.figures.tables.captions import caption_of
 from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.tasks.child_process import from_parent
+from quorumlab.tasks.processes.child_process import from_parent
 from quorumlab.tasks.report.figure_functions import Drawn, Request
 
 SLOW_LIBRARIES = ("seaborn", "altair")

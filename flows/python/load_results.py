@@ -14,9 +14,8 @@ from quorumlab.flows.python.results import Results
 from quorumlab.flows.terminal.experiments import swept_in
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.counts import run_counts
-from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.ledger.access import experiment_called, find_experiment, opened, state_of
+from quorumlab.sim_core.ledger.progress import run_counts
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.conclusion import findings_of
@@ -24,7 +23,7 @@ from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.results.frame import runs_frame
 from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.runs.slices import NO_SLICES, Where, conditions_of
+from quorumlab.sim_core.runs.points.slices import NO_SLICES, Where, conditions_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.report.origin import source_of

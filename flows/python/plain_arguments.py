@@ -31,7 +31,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import model_names
 from quorumlab.sim_core.model_process.calling.arguments import parameters_of
 from quorumlab.sim_core.model_process.programs import parts_of
-from quorumlab.sim_core.runs.derived import overlap
+from quorumlab.sim_core.runs.points.derived import overlap
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.sim_core.user_models.parameters.given import LITERAL
 from quorumlab.sim_core.user_models.settings.external import ExternalExperiment

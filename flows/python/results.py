@@ -26,7 +26,7 @@ from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_e
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.stored_series import stored_series
-from quorumlab.sim_core.runs.slices import Where, conditions_of
+from quorumlab.sim_core.runs.points.slices import Where, conditions_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import ComparisonConfig
 from quorumlab.sim_core.settings.experiment import validated

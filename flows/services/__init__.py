@@ -11,7 +11,7 @@ Prefect needs a server, and users want web interfaces. There are two ways to sta
 All services listen on localhost only. Prefect's server has a password, and Ray has a token, because
 every user of a machine can connect to localhost, and both services execute the code that is
 submitted to them. MLflow and the dashboard show results, and need the same password as Prefect.
-Later commands find the services through `tasks/service_processes.py`.
+Later commands find the services through `tasks/services/service_processes.py`.
 
     start_stop.py           `up` and `down`: the order in which services start
     login_gate.py           the login of MLflow and the dashboard

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from urllib.parse import urlencode
 
-from quorumlab.tasks.service_processes import DASHBOARD, PREFECT, address_of
+from quorumlab.tasks.services.service_processes import DASHBOARD, PREFECT, address_of
 from quorumlab.tasks.session import IN_PREFECT, REPORT
 
 

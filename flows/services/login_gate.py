@@ -1,7 +1,7 @@
 """The login of MLflow and the dashboard: an ASGI middleware that works like Jupyter's token.
 
 Every user of a machine can connect to localhost. A request therefore has to show the workspace's
-password, or the token made from it (`tasks/service_tokens.py`), in one of three ways:
+password, or the token made from it (`tasks/services/service_tokens.py`), in one of three ways:
 
 - A printed link has `?token=...`. The response sets a cookie, and redirects to the same address
   without the token. The browser keeps the part after `#`, in which MLflow names its page.
@@ -32,7 +32,7 @@ from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse, Re
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from quorumlab.tasks.service_tokens import PARAMETER, token_of
+from quorumlab.tasks.services.service_tokens import PARAMETER, token_of
 
 VARIABLE = "QUORUMLAB_SERVICE_TOKEN"
 COOKIE_SECONDS = 30 * 24 * 3600

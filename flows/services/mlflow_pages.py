@@ -14,7 +14,6 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.additions import PARENT
-from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.completion import KINDS
 from quorumlab.tasks.mlflow.groups import (
     MAX_COMPARED,
@@ -24,8 +23,9 @@ from quorumlab.tasks.mlflow.groups import (
     runs_filter,
 )
 from quorumlab.tasks.mlflow.owner import Owner
-from quorumlab.tasks.service_processes import MLFLOW, address_of
-from quorumlab.tasks.service_tokens import token_for
+from quorumlab.tasks.mlflow.store.client import tracking_address
+from quorumlab.tasks.services.service_processes import MLFLOW, address_of
+from quorumlab.tasks.services.service_tokens import token_for
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:

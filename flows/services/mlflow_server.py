@@ -15,9 +15,9 @@ from pathlib import Path
 import uvicorn
 
 from quorumlab.flows.services.login_gate import VARIABLE, requiring_login
-from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
-from quorumlab.tasks.mlflow.database import DATABASE
-from quorumlab.tasks.service_processes import HOST
+from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_url
+from quorumlab.tasks.mlflow.store.database import DATABASE
+from quorumlab.tasks.services.service_processes import HOST
 
 SERVED_ARTIFACTS = "mlflow-artifacts:/"
 

@@ -10,7 +10,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.ledger.sqlite_urls import sqlite_file, sqlite_url
+from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_file, sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import kept_template
 from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole

@@ -42,11 +42,11 @@ from quorumlab.flows.services.prefect_database import (
     prepare_database,
 )
 from quorumlab.sim_core.errors import PrefectUnreachable
-from quorumlab.sim_core.ledger.sqlite_urls import sqlite_url
+from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_url
 from quorumlab.sim_core.system.folders.database_templates import keep_as_template
 from quorumlab.sim_core.text.messages import shortened, without_logins
-from quorumlab.tasks.child_process import ChildProcess
-from quorumlab.tasks.service_processes import (
+from quorumlab.tasks.processes.child_process import ChildProcess
+from quorumlab.tasks.services.service_processes import (
     HOST,
     POLL_SECONDS,
     PREFECT,

@@ -34,7 +34,7 @@ from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.tasks.executors.ray.calls import first_line, job_named
 from quorumlab.tasks.executors.ray.quiet_ray import folder_for_sockets, start_head
 from quorumlab.tasks.executors.ray.shared_ray import RAY_LOGIN_FILE, SharedRay
-from quorumlab.tasks.service_processes import HOST, STOP_SECONDS, write_secret
+from quorumlab.tasks.services.service_processes import HOST, STOP_SECONDS, write_secret
 
 DEFAULTS = {
     # Each command has separate workers. They stay alive while other commands use the CPUs, and they

@@ -54,9 +54,9 @@ from quorumlab.tasks.executors.ray.shared_ray import (
     SharedRay,
     find_shared_ray,
 )
-from quorumlab.tasks.mlflow.client import mlflow_client
-from quorumlab.tasks.mlflow.database import DATABASE
-from quorumlab.tasks.service_processes import (
+from quorumlab.tasks.mlflow.store.client import mlflow_client
+from quorumlab.tasks.mlflow.store.database import DATABASE
+from quorumlab.tasks.services.service_processes import (
     CLIENT,
     DASHBOARD,
     HOST,
@@ -80,7 +80,7 @@ from quorumlab.tasks.service_processes import (
     stop,
     write_services,
 )
-from quorumlab.tasks.service_tokens import token_of, with_token
+from quorumlab.tasks.services.service_tokens import token_of, with_token
 
 POOL = "quorumlab"
 REPORT = "project: "

@@ -18,7 +18,7 @@ import threading
 from contextlib import suppress
 
 from quorumlab.sim_core.system.machine.pipes import Connection
-from quorumlab.tasks.child_process import from_parent
+from quorumlab.tasks.processes.child_process import from_parent
 
 
 def main() -> None:

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.text.early_warnings import warn_early
-from quorumlab.tasks.service_processes import MARKER
+from quorumlab.tasks.services.service_processes import MARKER
 
 ENDED = (
     "BOOT_FAIL",

@@ -9,7 +9,7 @@ these files. Each file has a single writer and is replaced atomically, so no loc
     progress.json     the job's progress and error message; written by the job
 
 A job reads its experiment from `study.json`. While an earlier job is using the ledger, the login
-host plans with that job's snapshot of the ledger (`ledger/snapshot.py`). The effect is the same as
+host plans with that job's snapshot of the ledger (`ledger/database/snapshot.py`). The effect is the same as
 if both jobs had been submitted together.
 """
 

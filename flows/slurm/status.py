@@ -19,7 +19,7 @@ from quorumlab.flows.slurm.array import describe_array
 from quorumlab.flows.slurm.jobs import Job, JobProgress, jobs_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.snapshot import snapshot_to_read
+from quorumlab.sim_core.ledger.database.snapshot import snapshot_to_read
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.system.folders.workspace import Workspace

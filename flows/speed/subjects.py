@@ -30,7 +30,7 @@ from quorumlab.sim_core.user_models.reuse.earlier import Commit, Earlier, Stored
 from quorumlab.sim_core.user_models.reuse.frozen import moved_program
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.timing.subject import Subject
-from quorumlab.sim_core.versions.git import commit_named, why_unreadable
+from quorumlab.sim_core.versions.freezing.git import commit_named, why_unreadable
 
 Composed = tuple[ExperimentConfig, list[Point]]
 Compose = Callable[[Sequence[str]], Composed]

@@ -14,12 +14,12 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
-from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
+from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.results.records.record import metric_names, settings_by_label
-from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import factor_names, full_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
-from quorumlab.sim_core.runs.slices import factor_names, full_name
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.system.machine import shell
@@ -27,8 +27,8 @@ from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.result_folder import PAGE
-from quorumlab.tasks.service_processes import MLFLOW, address_of
+from quorumlab.tasks.report.result_folder import PAGE
+from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import REPORT, Session
 
 

@@ -10,7 +10,7 @@ from rich.console import Console
 from rich.table import Table
 
 from quorumlab.sim_core.ledger.access import state_of
-from quorumlab.sim_core.ledger.counts import run_counts
+from quorumlab.sim_core.ledger.progress import run_counts
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.text.escaping import for_terminal

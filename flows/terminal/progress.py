@@ -54,7 +54,7 @@ from quorumlab.sim_core.text.causes import cause_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import counted
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.service_tokens import token_for, with_token
+from quorumlab.tasks.services.service_tokens import token_for, with_token
 from quorumlab.tasks.session import REPORT, ProgressListener, Session
 
 MOST_ERRORS = 5

@@ -59,7 +59,7 @@ from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcom
 from quorumlab.sim_core.results.records.interventions import change_steps
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, records_where
 from quorumlab.sim_core.results.series.steps import StepsOf
-from quorumlab.sim_core.runs.slices import Where, in_words
+from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.text.escaping import for_file
 

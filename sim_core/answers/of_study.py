@@ -12,9 +12,9 @@ from quorumlab.sim_core.results.records.categories import category_names, shares
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names, settings_by_label
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.steps import StepsOf
-from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import Where, conditions_of
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.runs.slices import Where, conditions_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.sim_core.text.doubts import Doubt

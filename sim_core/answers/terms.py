@@ -25,7 +25,7 @@ from quorumlab.sim_core.inference.factors import Factor, PointResult, points_of
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.results.factor_names import FactorNames, names_of
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
-from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.text.math_titles import as_plain
 
 MAX_IN_A_LABEL = 4

@@ -14,8 +14,14 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.figures.words import NAMED_STEP, ROLES
-from quorumlab.sim_core.runs.point_values import plain_name, short_names
-from quorumlab.sim_core.runs.slices import PART, equal_levels, factor_names, full_name, levels_of
+from quorumlab.sim_core.runs.points.point_values import plain_name, short_names
+from quorumlab.sim_core.runs.points.slices import (
+    PART,
+    equal_levels,
+    factor_names,
+    full_name,
+    levels_of,
+)
 from quorumlab.sim_core.settings.figures import STEP, Figure
 from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError, parse_formula
 from quorumlab.sim_core.text.doubts import Doubt

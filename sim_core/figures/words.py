@@ -22,7 +22,7 @@ from typing import Any
 
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
-from quorumlab.sim_core.runs.slices import PART, equal_levels
+from quorumlab.sim_core.runs.points.slices import PART, equal_levels
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 

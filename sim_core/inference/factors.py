@@ -15,8 +15,8 @@ from quorumlab.sim_core.model_interface.registry import point_names
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
 from quorumlab.sim_core.results.records.record import NO_ORIGIN, RunRecord
-from quorumlab.sim_core.runs.derived import is_within, overlap
-from quorumlab.sim_core.runs.point_values import differing_settings, plain_name
+from quorumlab.sim_core.runs.points.derived import is_within, overlap
+from quorumlab.sim_core.runs.points.point_values import differing_settings, plain_name
 from quorumlab.sim_core.system.machine import shell
 
 TYPED_DIGITS = 6

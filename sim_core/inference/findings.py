@@ -28,7 +28,7 @@ from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
 from quorumlab.sim_core.results.means.intervals import (
     Interval,
 )
-from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import OneAtATimeDesign, SampledDesign, TradeOffConfig
 from quorumlab.sim_core.settings.metrics.meanings import directed

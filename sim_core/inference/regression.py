@@ -32,7 +32,7 @@ from quorumlab.sim_core.inference.report import compare_pairs
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.measurements import is_measured
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
 from quorumlab.sim_core.settings.metrics.names import RESOURCES

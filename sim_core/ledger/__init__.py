@@ -17,18 +17,14 @@ Its terms, with the tables of `tables`:
 
 Where each thing is decided, in the order of events:
 
-    open the database            access, location, engine, sqlite_files, sqlite_urls; retries: transactions
-    open what is older           migrations/, earlier/
+    open the database            access, database/; for what is older, earlier/
     one command per experiment   experiment_locks
-    register the planned runs    store, links
-    reuse, resume or start anew  choice, from what attempts has read
-    who may write                claims
-    commit segments              writer, then store; formats: series, rows
-    which checkpoints stay       checkpoint_rows, retention
-    check stored steps           verify (hash chains); validation and expectations (rules)
-    read runs                    experiments, run_queries, run_reader, row_checks
-    extend, rename or repair     extensions, keep_old, restoring
-    delete                       deletion, shorter_tables
+    register the planned runs    store
+    reuse, resume, and claim     stored_runs/
+    commit segments              writer, then store
+    check stored steps           checks/
+    read runs                    experiments, run_queries, run_reader, row_checks, progress
+    extend, repair or delete     upkeep/
 
 For example, experiment `a` has simulated a run for 100 steps, and `b` asks for 200. `b` links to
 the same attempt, claims it, and appends steps 100 to 199. `a` still points to the result at 100

@@ -1,4 +1,4 @@
-"""Open the ledger of a workspace, and look up its experiments."""
+"""Open the ledger of a workspace, and look up an experiment by its name or by that of its flow run."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.database.engine import open_engine
+from quorumlab.sim_core.ledger.database.location import read_ledger_settings
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
-from quorumlab.sim_core.ledger.flow_run_names import experiment_called
-from quorumlab.sim_core.ledger.location import read_ledger_settings
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.system.folders.workspace import Workspace, existing_workspace
+from quorumlab.sim_core.system.folders.workspace import Workspace, existing_workspace, write_whole
 
 
 @contextmanager
@@ -54,3 +54,21 @@ def state_of(ledger: Ledger, experiment: Experiment) -> str:
     if experiment.state == State.RUNNING and not is_at_work(ledger.engine, experiment.name):
         return State.ABANDONED
     return experiment.state
+
+
+def note_flow_run(ledger: Ledger, name: str, experiment: Experiment) -> None:
+    """Record when a flow run's experiment began. That stays if it is set aside under another name."""
+    write_whole(_flow_run_file(ledger, name), repr(experiment.created_at))
+
+
+def experiment_called(ledger: Ledger, name: str) -> str:
+    """Return the name of a flow run's experiment. Any other name is returned as it is."""
+    file = _flow_run_file(ledger, name)
+    if ledger.has_experiment(name) or not file.is_flow_run_file():
+        return name
+    began = file.read_text("ascii", "replace")
+    return next((e.name for e in ledger.experiments() if repr(e.created_at) == began), name)
+
+
+def _flow_run_file(ledger: Ledger, name: str) -> Path:
+    return ledger.workspace / "flow_runs" / content_hash(ascii(name))[:24]

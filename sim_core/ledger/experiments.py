@@ -27,7 +27,8 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects import sqlite
 
-from quorumlab.sim_core.ledger.engine import settings_as_json
+from quorumlab.sim_core.ledger.database.engine import settings_as_json
+from quorumlab.sim_core.ledger.database.transactions import Database, execute_many
 from quorumlab.sim_core.ledger.experiment_locks import is_simulating
 from quorumlab.sim_core.ledger.row_checks import checked_experiment
 from quorumlab.sim_core.ledger.run_reader import BEFORE_DRAW, RunReader
@@ -41,8 +42,7 @@ from quorumlab.sim_core.ledger.tables import (
     Experiment,
     row_tables,
 )
-from quorumlab.sim_core.ledger.transactions import Database, execute_many
-from quorumlab.sim_core.runs.draws import Drawn
+from quorumlab.sim_core.runs.points.draws import Drawn
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, RunRow, State
 
 KEYS_AT_ONCE = 1_000

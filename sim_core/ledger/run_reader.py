@@ -19,7 +19,7 @@ from typing import Any
 import msgspec
 
 from quorumlab.sim_core.ledger.row_checks import checked_runs, read_json
-from quorumlab.sim_core.runs.draws import DRAWN
+from quorumlab.sim_core.runs.points.draws import DRAWN
 from quorumlab.sim_core.runs.run_row import RunRow
 
 BEFORE_DRAW = f',"{DRAWN}":'

@@ -35,20 +35,21 @@ from pathlib import Path
 from sqlalchemy import Connection, Engine, select, update
 
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost, QuorumlabError
-from quorumlab.sim_core.ledger.attempts import lock_pointers
-from quorumlab.sim_core.ledger.checkpoint_rows import (
+from quorumlab.sim_core.ledger.database.engine import as_json
+from quorumlab.sim_core.ledger.database.operations import Operations
+from quorumlab.sim_core.ledger.database.transactions import execute_many
+from quorumlab.sim_core.ledger.experiments import LINKS, ExperimentTables, among, in_parts
+from quorumlab.sim_core.ledger.run_queries import parts_of
+from quorumlab.sim_core.ledger.stored_runs.attempts import lock_pointers
+from quorumlab.sim_core.ledger.stored_runs.checkpoint_rows import (
     add_checkpoints,
     stored_checkpoints,
     without_rows,
 )
-from quorumlab.sim_core.ledger.claims import Claim, Claims
-from quorumlab.sim_core.ledger.engine import as_json
-from quorumlab.sim_core.ledger.experiments import LINKS, ExperimentTables, among, in_parts
-from quorumlab.sim_core.ledger.links import link_runs
-from quorumlab.sim_core.ledger.operations import Operations
-from quorumlab.sim_core.ledger.rows import insert_entries, insert_rows
-from quorumlab.sim_core.ledger.run_queries import parts_of
-from quorumlab.sim_core.ledger.series import series_rows
+from quorumlab.sim_core.ledger.stored_runs.claims import Claim, Claims
+from quorumlab.sim_core.ledger.stored_runs.links import link_runs
+from quorumlab.sim_core.ledger.stored_runs.rows import insert_entries, insert_rows
+from quorumlab.sim_core.ledger.stored_runs.series import series_rows
 from quorumlab.sim_core.ledger.tables import (
     BLOCKS,
     EXPERIMENT_RUNS,
@@ -59,7 +60,6 @@ from quorumlab.sim_core.ledger.tables import (
     Experiment,
     row_tables,
 )
-from quorumlab.sim_core.ledger.transactions import execute_many
 from quorumlab.sim_core.runs.checkpoints import Begun, CheckpointFolder, Stored
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment

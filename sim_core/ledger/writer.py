@@ -31,8 +31,8 @@ from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import Segment
 
 if TYPE_CHECKING:  # its locks need POSIX, and the report of a table does not
-    from quorumlab.sim_core.ledger.claims import Claim
     from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 
 MAX_SEGMENTS = 500
 """Most segments in the queue, and so in one transaction."""

@@ -25,19 +25,21 @@ Terms
 The order of events
 -------------------
 
-1. `__main__` starts `server`. The process splits: the parent becomes the `watcher`, which cleans up
-   after the model, and the child goes on as the server.
-2. The first request is empty. `target` decides whether the model is a function or class
-   (`python_model`), a script or notebook (`python_script`), or a shell command or another program
-   (`commands`). The model is loaded and described, and `forking` finds out whether forks of this
-   process are safe. `shared_libraries` can spare other processes most of that import.
+1. `__main__` starts the server (`serving`). The process splits: the parent becomes the watcher, which
+   cleans up after the model, and the child goes on as the server.
+2. The first request is empty. The server decides whether the model is a function or class, a script
+   or notebook, or a shell command or another program (`kinds`). The model is loaded and described,
+   and `forking` finds out whether forks of this process are safe.
 3. Before the runs, quorumlab may ask for a short trial of the model (`trials`).
-4. For each run of a Python model, `server` forks. In the fork, `calling` seeds the generators and
+4. For each run of a Python model, the server forks. In the fork, `calling` seeds the generators and
    calls or steps the model, `reading` finds its results, and `checkpoints` saves or restores it.
 5. `ending` completes the model's files, and the last response brings the results.
 
 Meanwhile, `opened` and `startup` record which files the run uses, and `position` shows quorumlab
 where the run stands. `probe` times and profiles a model for `profile` and `benchmark`.
+
+Stored checkpoints can name whatever a running model or its stepper holds: the contents of `calling`,
+`reading` and `checkpoints`, and of the modules beside this file. Do not move or rename those.
 
 For example, a run of two steps exchanges these lines, with most keys left out:
 

@@ -29,4 +29,4 @@ if __name__ == "__main__":
         del sys.path[0]  # our modules must not hide the user's
     sys.modules[PACKAGE] = type(sys)(PACKAGE)
     sys.modules[PACKAGE].__path__ = [folder]
-    __import__(PACKAGE + ".server").server.main(*sys.argv[1:])
+    __import__(PACKAGE + ".serving.server").serving.server.main(*sys.argv[1:])

@@ -187,7 +187,7 @@ def _is_for_the_model(frame: Any) -> bool:
             return False
         if not (is_standard or is_library or file.startswith(MODEL_PROCESS)):
             return True
-        if frame.f_code.co_name == "main" and module_of(frame) == f"{__package__}.server":
+        if frame.f_code.co_name == "main" and module_of(frame) == f"{__package__}.serving.server":
             break
         is_in_library |= is_library
         frame = frame.f_back

@@ -16,8 +16,8 @@ from dataclasses import dataclass, field
 
 from quorumlab.sim_core.results.records.categories import category_names
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
-from quorumlab.sim_core.runs.point_values import flatten, plain_name, short_names
-from quorumlab.sim_core.runs.slices import PART
+from quorumlab.sim_core.runs.points.point_values import flatten, plain_name, short_names
+from quorumlab.sim_core.runs.points.slices import PART
 
 OF_FIGURES = ("step", "point", "outcome", PART)
 """Names that mean something else in a figure."""

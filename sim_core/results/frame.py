@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.results.records.categories import categories_of, category_names
 from quorumlab.sim_core.results.records.record import RunRecord, part_column
-from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, PREFIX
 from quorumlab.sim_core.text.escaping import as_text, fits_one_column
 

@@ -19,7 +19,7 @@ from quorumlab.sim_core.results.records.run_warnings import run_doubts
 from quorumlab.sim_core.results.records.units import Units
 from quorumlab.sim_core.results.series.steps import steps_frame, with_settings
 from quorumlab.sim_core.results.stored_runs import Execution, run_records
-from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.text.doubts import Doubt
 

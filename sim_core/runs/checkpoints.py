@@ -21,10 +21,10 @@ The life cycle of a checkpoint:
    checkpoints of one transaction share a file, so that they need only one flush.
 4. The ledger commits the segment, with a row that has the file's name, the checkpoint's position in
    the file, and its SHA-256. Only now is the checkpoint valid. A kill before the commit leaves a
-   file without a row, which is removed later (`ledger/retention.py`). The opposite order could
+   file without a row, which is removed later (`ledger/upkeep/retention.py`). The opposite order could
    leave a row without a file.
 5. The ledger keeps a run's last two checkpoints, and those at which a result or a warm-up ends
-   (`ledger/checkpoint_rows.py`).
+   (`ledger/stored_runs/checkpoint_rows.py`).
 6. To resume, the driver checks the SHA-256 (`CheckpointFolder.read`), the signature, and then the
    schema and the run key (`decode`). After any `CheckpointMismatch` it tries the previous
    checkpoint, and finally starts at step 0 (`tasks/execution/simulate_batch.py`). A bad checkpoint
@@ -33,7 +33,7 @@ The life cycle of a checkpoint:
    `ModelFailed` (`user_models/running/run.py`).
 
 A file is named after its first run, that run's step, and the epoch of its claim
-(`ledger/claims.py`), as in `KEY-00000050-3.ckpt`. So a command that has lost a run cannot overwrite
+(`ledger/stored_runs/claims.py`), as in `KEY-00000050-3.ckpt`. So a command that has lost a run cannot overwrite
 the new owner's file.
 """
 

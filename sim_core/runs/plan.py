@@ -20,7 +20,7 @@ requested, so both experiments ask for the same run, at different *horizons*.
 For example, after a sweep over `rate=0.1,0.2` with 5 replicates, a sweep over `rate=0.2,0.3` with
 10 has 20 runs, of which 5 have known keys. All points get the same seeds, unless
 `design.seed_per_point` is set. Whether a known key really gets the stored result is decided in
-`ledger/choice.py`.
+`ledger/stored_runs/choice.py`.
 
 The *experiment's key* hashes all points with their steps, the seed, and the rule for replicates. It
 gives an unnamed experiment its name, and shows whether a name is reused for a different experiment.
@@ -45,11 +45,11 @@ from quorumlab.sim_core.model_interface.capabilities import (
 )
 from quorumlab.sim_core.model_interface.registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
-from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns, Replicates
-from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
+from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
+from quorumlab.sim_core.runs.points.point_values import Scalar, differing_settings
+from quorumlab.sim_core.runs.points.slices import NO_SLICES, selected, settings_of_point
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.runs.slices import NO_SLICES, selected, settings_of_point
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import SampledDesign

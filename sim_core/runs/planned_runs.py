@@ -22,7 +22,7 @@ from dataclasses import dataclass, replace
 from itertools import accumulate
 from typing import NamedTuple, overload
 
-from quorumlab.sim_core.runs.draws import Drawn
+from quorumlab.sim_core.runs.points.draws import Drawn
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 

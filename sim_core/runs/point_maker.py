@@ -22,7 +22,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import OwnLength
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
+from quorumlab.sim_core.runs.points.derived import ABSENT, INTERPOLATIONS, part_at, with_values
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.factors import values_at
 

@@ -48,10 +48,10 @@ from quorumlab.sim_core.model_interface.simulation import (
     Simulation,
 )
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, decode, encode
-from quorumlab.sim_core.runs.draws import DRAWN, Drawn, with_draw
-from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
-from quorumlab.sim_core.runs.series import encode_values, storable_results, storable_series
-from quorumlab.sim_core.runs.series_chain import Span, series_blocks
+from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn, with_draw
+from quorumlab.sim_core.runs.steps.hash_chain import Block, chain_blocks, first_hash
+from quorumlab.sim_core.runs.steps.series import encode_values, storable_results, storable_series
+from quorumlab.sim_core.runs.steps.series_chain import Span, series_blocks
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings.experiment import ProfileKind
 from quorumlab.sim_core.system.machine.fault_points import fault_point

@@ -33,11 +33,11 @@ from typing import NamedTuple
 from quorumlab.sim_core.model_interface.capabilities import Branching
 from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
-from quorumlab.sim_core.runs.batch import as_steps_of, rehashed, shared_steps
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, encode
-from quorumlab.sim_core.runs.hash_chain import first_hash
-from quorumlab.sim_core.runs.series import Series, encode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.steps.hash_chain import first_hash
+from quorumlab.sim_core.runs.steps.series import Series, encode_values
+from quorumlab.sim_core.runs.worker.batch import as_steps_of, rehashed, shared_steps
 
 MOST_LEADERS = 8
 """The maximum number of leaders for one seed.

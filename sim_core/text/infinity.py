@@ -5,7 +5,7 @@ msgspec writes `null`, which would turn the setting into None without a word. Bu
 number that is too large for a float, so those readers and Python's take it for infinity.
 
 `valid_json` in `model_process/protocol.py` does the same with Python's encoder. Results have
-other rules, see `runs/series.py`.
+other rules, see `runs/steps/series.py`.
 """
 
 from __future__ import annotations

@@ -42,7 +42,7 @@ interpolations may name the model's parameters.
 
 One run
 -------
-`running/run.py` is the worker's side of a run, and `model_process/python_model.py` is the model's.
+`running/run.py` is the worker's side of a run, and `model_process/kinds/python_model.py` is the model's.
 
     A run is      in the worker                             in model_process/
     isolated      isolation.py: a fork or an interpreter    server.py starts it
@@ -53,8 +53,8 @@ One run
                   outputs.py collects files and tables      reading/report.py names them
     checkpointed  resuming.py adds the files that it used   checkpoints/snapshots.py saves it
 
-Scripts go through `model_process/python_script.py` instead. Commands and programs go through
-`model_process/commands.py`, and seed themselves.
+Scripts go through `model_process/kinds/python_script.py` instead. Commands and programs go through
+`model_process/kinds/commands.py`, and seed themselves.
 
 This package stores no result. A run returns a `Progress`, which reaches the driver as a `Segment`,
 and `sim_core/ledger/writer.py` commits it. `model_interface/details.py` lists what a result holds

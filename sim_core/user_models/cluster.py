@@ -28,10 +28,10 @@ from quorumlab.sim_core.user_models.process.read_variables import changed_variab
 from quorumlab.sim_core.user_models.reuse.frozen import executable_of
 from quorumlab.sim_core.user_models.settings.external import ExternalExperiment, ExternalSettings
 from quorumlab.sim_core.user_models.settings.variables import ENV_SET
-from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import fingerprint
-from quorumlab.sim_core.versions.manifest import UNSTEADY
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.private_copy.checkout import outdated
+from quorumlab.sim_core.versions.private_copy.manifest import UNSTEADY
 from quorumlab.sim_core.versions.store import SHIPPED, VersionStore
 from quorumlab.sim_core.versions.version import library_differences
 

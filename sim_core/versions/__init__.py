@@ -17,14 +17,14 @@ Terms:
 
 The order of events:
 
-1. The driver freezes the project. `mentions.py` finds what the model's code imports or names, `freeze.py`
-   decides what is covered and stored, and `layout.py` what a private copy holds. The result is a `Version`
-   (`version.py`), which `store.py` keeps. `user_models/reuse/code_hash.py` chooses its code hash.
-2. A worker makes a private copy (`checkout.py`), and executes a run there.
-3. The worker records what the run has used: of the version (`use.py`), and beyond it (`manifest.py`). It
-   collects the outputs (`collection.py`), warns of `conflicts.py`, and resets the copy for the next run.
-4. The driver marks the outputs as pending (`pending.py`), and writes the result to the ledger. Then
-   `delivery.py` decides which outputs may be written, and `placing.py` writes them.
+1. The driver freezes the project (`freezing/`). `mentions.py` finds what the model's code imports or names,
+   and `layout.py` decides what a private copy holds. The result is a `Version` (`version.py`), which
+   `store.py` keeps. `user_models/reuse/code_hash.py` chooses its code hash.
+2. A worker makes a private copy (`private_copy/`), and executes a run there.
+3. The worker records what the run has used of the version (`use.py`) and beyond it. It collects the
+   outputs, and resets the copy for the next run.
+4. The driver marks the outputs as pending, writes the result to the ledger, and then delivers the outputs
+   (`delivering/`).
 5. `written.py` remembers that these files are outputs, so that step 1 of the next command leaves them out.
 
 For example, `model.py` reads `rate.csv` and writes `out.csv`. The version covers `model.py` and `rate.csv`.

@@ -30,12 +30,12 @@ from dataclasses import replace
 from quorumlab.sim_core.errors import (
     QuorumlabError,
 )
-from quorumlab.sim_core.ledger.claims import Claim
+from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.results.stored_runs import Execution
-from quorumlab.sim_core.runs.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.worker.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch

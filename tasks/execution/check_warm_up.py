@@ -35,11 +35,11 @@ from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.model_interface.capabilities import Branching
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTION, WRITTEN_AGAIN
-from quorumlab.sim_core.runs.batch import RunError
 from quorumlab.sim_core.runs.same_run import Difference, Part, RunContent, compare_contents
-from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.runs.steps.series import decode_values
+from quorumlab.sim_core.runs.worker.batch import RunError
+from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.tasks.execution.batch_context import BatchContext

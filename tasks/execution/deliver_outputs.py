@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from quorumlab.sim_core.ledger.claims import Claim
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.runs.run_files import RunFiles, Sender
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.versions.delivery import Delivery
-from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.delivering.delivery import Delivery
+from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 
 
 def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -> None:

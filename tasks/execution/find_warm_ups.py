@@ -15,7 +15,7 @@ from sqlalchemy import func, select
 
 from quorumlab.sim_core.errors import CheckpointMismatch, LedgerFailed
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.series import read_series
+from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.ledger.tables import CHECKPOINTS, RUNS
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import Arrays

@@ -50,8 +50,8 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.results.stored_runs import Execution
-from quorumlab.sim_core.runs.batch import shared_steps
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.worker.batch import shared_steps
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.versions.store import VersionStore

@@ -5,7 +5,7 @@ first runs also wait for imports, which `isolation=none` would not avoid. The es
 assumes that every run has the median isolation time of the most recent runs.
 
 A second note names a file that makes each run import libraries again, if that costs as much
-(`sim_core/model_process/late_imports.py`).
+(`sim_core/model_process/serving/late_imports.py`).
 """
 
 from __future__ import annotations

@@ -128,7 +128,7 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
         # them.
         wanted = set(plan.runs.run_keys())
         rows = ledger.runs_of(name, replicates=plan.replicates)
-        from quorumlab.sim_core.ledger.deletion import release_runs
+        from quorumlab.sim_core.ledger.upkeep.deletion import release_runs
 
         release_runs(ledger, name, [row.id for row in rows if row.run_key not in wanted])
     write_plan(session, plan, session.experiment(), memory=requested.memory)

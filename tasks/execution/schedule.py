@@ -16,7 +16,7 @@ forms each batch only when the batch can be submitted:
 For example, 2 workers have 1,000 runs of 0.1 s left, which is 50 s for each worker. The next batch
 has a target duration of 25 s, which is 250 runs, and the batch after that gets 187 runs. If the
 estimate proves too low, the worker returns the runs that are queued behind a slow run
-(`sim_core/runs/watch.py`).
+(`sim_core/runs/worker/watch.py`).
 
 A *unit* is a group of runs that is never split, provided that it fits into one batch. For a user's
 model, a unit is a single run. For the built-in model, it is a group of replicates that are
@@ -44,10 +44,10 @@ from itertools import chain
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
-from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches, prefix_groups
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.warm_ups import waves, with_witness
-from quorumlab.sim_core.runs.watch import SLOW_SECONDS
+from quorumlab.sim_core.runs.worker.batch import may_share_steps, prefix_batches, prefix_groups
+from quorumlab.sim_core.runs.worker.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.followers import Followers
 

@@ -12,8 +12,8 @@ import threading
 from collections import deque
 from collections.abc import Callable
 
-from quorumlab.sim_core.ledger.claims import Standing
 from quorumlab.sim_core.ledger.experiments import KEYS_AT_ONCE
+from quorumlab.sim_core.ledger.stored_runs.claims import Standing
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.session import Session

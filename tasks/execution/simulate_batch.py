@@ -45,18 +45,18 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
-from quorumlab.sim_core.ledger.claims import Claim
+from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.results.stored_runs import Execution
-from quorumlab.sim_core.runs.batch import Attachment, Job, RunError, run_error
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.run_files import FilePart
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.sim_core.runs.watch import SLOW_SECONDS, Heartbeat
+from quorumlab.sim_core.runs.worker.batch import Attachment, Job, RunError, run_error
+from quorumlab.sim_core.runs.worker.watch import SLOW_SECONDS, Heartbeat
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.execution.batch_context import BatchContext

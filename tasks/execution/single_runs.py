@@ -17,9 +17,9 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.ledger.deletion import release_runs
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
+from quorumlab.sim_core.ledger.upkeep.deletion import release_runs
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import SeedCheck
 from quorumlab.sim_core.model_interface.registry import load_model

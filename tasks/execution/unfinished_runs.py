@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.ledger.claims import Claim
+from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
-from quorumlab.sim_core.runs.batch import RunError
 from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
-from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.runs.worker.batch import RunError
+from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.tasks.session import Session
 

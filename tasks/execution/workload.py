@@ -12,7 +12,7 @@ from statistics import fmean
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.activity import Activity, Executing
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.runs.worker.watch import Heartbeat
 
 
 @dataclass

@@ -13,8 +13,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 
-from quorumlab.sim_core.runs.batch import Item, Job
-from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.runs.worker.batch import Item, Job
+from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
 CLOSED = "the executor is closed"

@@ -1,6 +1,6 @@
 """Simulate a batch, and report once a second which run is executing.
 
-`sim_core/runs/watch.py` explains these heartbeats. A worker process can send from any thread, so it
+`sim_core/runs/worker/watch.py` explains these heartbeats. A worker process can send from any thread, so it
 simulates in its main thread and sends heartbeats from a second thread (`sending_heartbeats`). A Ray
 task and the inline executor can pass on results only by yielding them, so in those two cases the
 simulation runs in the second thread (`simulate_with_heartbeats`).
@@ -17,8 +17,8 @@ from contextlib import contextmanager
 
 from quorumlab.sim_core.errors import Interrupted
 from quorumlab.sim_core.model_interface.simulation import RemoteObject
-from quorumlab.sim_core.runs.batch import Item, Job, prefix_batches
-from quorumlab.sim_core.runs.watch import Heartbeat, Watch
+from quorumlab.sim_core.runs.worker.batch import Item, Job, prefix_batches
+from quorumlab.sim_core.runs.worker.watch import Heartbeat, Watch
 from quorumlab.tasks.executors.executor import CLOSED
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 

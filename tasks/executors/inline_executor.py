@@ -6,8 +6,8 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 
 from quorumlab.sim_core.errors import Interrupted
-from quorumlab.sim_core.runs.batch import Item, Job
-from quorumlab.sim_core.runs.watch import Watch
+from quorumlab.sim_core.runs.worker.batch import Item, Job
+from quorumlab.sim_core.runs.worker.watch import Watch
 from quorumlab.tasks.executors.executor import CLOSED, WatchedExecutor
 from quorumlab.tasks.executors.heartbeats import simulate_with_heartbeats
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here

@@ -20,7 +20,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.worker.batch import Item, Job
 from quorumlab.tasks.executors.executor import Executor, WatchedExecutor
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 

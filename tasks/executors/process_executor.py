@@ -22,12 +22,12 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
-from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.worker.batch import Item, Job
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
-from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.executors.executor import CLOSED, WatchedExecutor
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
+from quorumlab.tasks.processes.child_process import ChildProcess
 
 WORKER = "quorumlab.tasks.executors.worker_process"
 Preparation = Callable[[], object]

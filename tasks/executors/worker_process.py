@@ -22,10 +22,10 @@ from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.sim_core.system.machine.processes import lower_priority
 from quorumlab.sim_core.system.machine.worker_environment import tune_allocator
-from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.executors.heartbeats import sending_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
+from quorumlab.tasks.processes.child_process import from_parent
 
 
 def main() -> None:

@@ -29,8 +29,8 @@ from quorumlab.sim_core.results.records.record import (
 )
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.stored_runs import shared_units
-from quorumlab.sim_core.runs.point_values import flatten
-from quorumlab.sim_core.runs.slices import Where, is_in_slice
+from quorumlab.sim_core.runs.points.point_values import flatten
+from quorumlab.sim_core.runs.points.slices import Where, is_in_slice
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.messages import shortened
 

@@ -6,11 +6,11 @@ import shutil
 from collections.abc import Callable, Collection
 from pathlib import Path
 
-from quorumlab.sim_core.ledger.deletion import Unused
+from quorumlab.sim_core.ledger.upkeep.deletion import Unused
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, remove_stored
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 
 
 def remove_files(

@@ -14,10 +14,10 @@ from quorumlab.sim_core.answers.findings import NextStep
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.counts import run_counts
-from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
+from quorumlab.sim_core.ledger.progress import run_counts
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import stored_model

@@ -29,19 +29,19 @@ from importlib.metadata import version
 
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
+from quorumlab.sim_core.ledger.checks.validation import finished_runs
 from quorumlab.sim_core.ledger.row_checks import label_of, readable_config, stored_points
 from quorumlab.sim_core.ledger.run_queries import count_runs, each_run, has_run, run_of_each_point
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, Experiment
-from quorumlab.sim_core.ledger.validation import finished_runs
+from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
 from quorumlab.sim_core.methods.choice import continuation_of, method_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
+from quorumlab.sim_core.runs.points.draws import DRAWN
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import listed, shortened

@@ -22,9 +22,9 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.ledger.extensions import earlier_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State

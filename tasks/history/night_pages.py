@@ -17,8 +17,8 @@ from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.history.night_verdict import FIGURE, verdict_of
 from quorumlab.tasks.report.figure_functions import Drawn
+from quorumlab.tasks.report.result_folder import PAGE
 from quorumlab.tasks.report.templates import template
-from quorumlab.tasks.result_folder import PAGE
 
 BETWEEN_MARKS = re.compile(r"(?<=<!--verdict-->).*?(?=<!--/verdict-->)", re.DOTALL)
 STYLES = {"worse": "bad", "better": "good"}

@@ -16,7 +16,7 @@ from quorumlab.sim_core.inference.regression import NO_DIRECTION, NOT_RULED_OUT
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.messages import listed, shortened
-from quorumlab.tasks.result_folder import VERDICT
+from quorumlab.tasks.report.result_folder import VERDICT
 
 FILE = VERDICT
 FIGURE = "regression.png"

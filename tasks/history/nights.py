@@ -31,9 +31,9 @@ from quorumlab.sim_core.inference.references import Held, held_after, replicates
 from quorumlab.sim_core.inference.regression import is_worse
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.upkeep.extensions import MAX_NAME
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.results.records.run_warnings import run_warnings
@@ -57,7 +57,7 @@ from quorumlab.tasks.history.night_verdict import (
     verdict_of,
 )
 from quorumlab.tasks.report.figure_functions import project_of
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 
 
 def dated_names(title: str) -> Iterator[str]:

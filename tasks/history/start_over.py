@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.keep_old import keep_old
-from quorumlab.sim_core.ledger.location import remember_ledger
+from quorumlab.sim_core.ledger.database.engine import open_engine
+from quorumlab.sim_core.ledger.database.location import remember_ledger
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.upkeep.keep_old import keep_old
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State

@@ -14,17 +14,14 @@ Publishing takes these steps. `tasks/publish.py` runs the final publication.
 1. The driver starts a child process, the *publisher*, so that the driver neither imports MLflow nor
    waits for it (`messenger`, `publisher`). If there is no publisher, the driver does step 4 itself.
 2. While runs are simulated, the publisher shows their progress in *live* runs (`live`).
-3. After validation, the driver builds the content of each MLflow run (`content`, using `names`,
-   `curves` and `descriptions`), and sends the contents to the publisher (`parcel`).
-4. The module `runs` gets the contents as a `job`, and compares them with the MLflow runs that this workspace has already
-   published in the group (see `owner` and `groups`). It completes live runs (`completion`) and
-   creates the missing runs (`creation`). When it replaces a run, it preserves anything that users
-   added to that run (`additions`).
+3. After validation, the driver builds the content of each MLflow run (`contents/`), and sends the
+   contents to the publisher (`parcel`).
+4. The module `runs` gets the contents as a `job`, and compares them with the MLflow runs that this
+   workspace has already published in the group (see `owner` and `groups`). It completes live runs
+   (`completion`) and creates the missing runs (`store/`). When it replaces a run, it preserves
+   anything that users added to that run (`additions`).
 5. If the command is killed, it leaves a file behind. The next command uses that file to end the
    killed command's live runs (`reminders`).
-
-`client` connects to MLflow. `database` and `connections` manage the workspace's `mlflow.db`, and
-`direct` writes the runs of large sweeps straight into that file.
 
 For example, a sweep of 3 points with 20 replicates gives 4 MLflow runs. If the user adds a fourth
 point, the first three keep their MLflow runs, one run is added, and the parent run (the whole) is

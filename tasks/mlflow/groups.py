@@ -16,18 +16,18 @@ from urllib.parse import quote
 
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable
 from quorumlab.sim_core.ledger.earlier.settings import FIRST_MODEL
-from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.settings.experiment import CallersPlace, TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import MARK
 from quorumlab.sim_core.text.messages import shortened, shown
 from quorumlab.tasks.mlflow.additions import NAME
-from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, search_runs
 from quorumlab.tasks.mlflow.completion import KINDS
 from quorumlab.tasks.mlflow.owner import BEGAN, EXPERIMENT, KIND, Owner
+from quorumlab.tasks.mlflow.store.client import find_experiment, mlflow_client, search_runs
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient

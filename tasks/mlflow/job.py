@@ -9,7 +9,7 @@ from pathlib import Path
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings import TrackingConfig
-from quorumlab.tasks.mlflow.content import Content, contents_of
+from quorumlab.tasks.mlflow.contents.content import Content, contents_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 

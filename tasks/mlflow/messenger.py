@@ -14,8 +14,8 @@ from pydantic import BaseModel
 
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.mlflow.reminders import Reminder, left_reminders, new_reminder
+from quorumlab.tasks.processes.child_process import ChildProcess
 
 if TYPE_CHECKING:
     from quorumlab.tasks.session import ProgressListener

@@ -19,14 +19,14 @@ from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.system.machine.pipes import Connection, hang_up_test
-from quorumlab.tasks.child_process import from_parent
-from quorumlab.tasks.mlflow.client import RETRIES, TIMEOUT, load_mlflow, patiently
 from quorumlab.tasks.mlflow.job import Job, Published
 from quorumlab.tasks.mlflow.live.display import Display, end_runs
 from quorumlab.tasks.mlflow.live.tally import Tally
 from quorumlab.tasks.mlflow.messenger import Update
 from quorumlab.tasks.mlflow.reminders import Reminder
 from quorumlab.tasks.mlflow.runs import publish_experiment
+from quorumlab.tasks.mlflow.store.client import RETRIES, TIMEOUT, load_mlflow, patiently
+from quorumlab.tasks.processes.child_process import from_parent
 
 IMPATIENT = {RETRIES: "0", TIMEOUT: "15"}
 """Settings that make a request to MLflow fail fast.

@@ -34,7 +34,7 @@ from quorumlab.sim_core.system.folders.workspace_identity import provide_identit
 from quorumlab.sim_core.system.machine import locks
 from quorumlab.sim_core.system.machine.files import open_removable
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.tasks.mlflow.store.client import tracking_address
 
 if TYPE_CHECKING:
     from quorumlab.tasks.mlflow.owner import Owner

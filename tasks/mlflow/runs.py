@@ -49,23 +49,8 @@ from quorumlab.tasks.mlflow.additions import (
     has_record,
     record_of,
 )
-from quorumlab.tasks.mlflow.client import (
-    mlflow_client,
-    optional_files,
-    search_runs,
-    unless_forbidden,
-)
 from quorumlab.tasks.mlflow.completion import LiveRuns, live_tags
-from quorumlab.tasks.mlflow.content import UNFINISHED, WHOLE, Content
-from quorumlab.tasks.mlflow.creation import (
-    LACKS_FILES,
-    NewRun,
-    add_texts,
-    create_run,
-    end_run,
-    local_folder,
-)
-from quorumlab.tasks.mlflow.database import DATABASE, FILES
+from quorumlab.tasks.mlflow.contents.content import UNFINISHED, WHOLE, Content
 from quorumlab.tasks.mlflow.groups import (
     MAX_COMPARED,
     SUPERSEDED,
@@ -85,7 +70,22 @@ from quorumlab.tasks.mlflow.owner import (
     owner_of,
 )
 from quorumlab.tasks.mlflow.reminders import Reminder
-from quorumlab.tasks.result_folder import DATA_DOCS
+from quorumlab.tasks.mlflow.store.client import (
+    mlflow_client,
+    optional_files,
+    search_runs,
+    unless_forbidden,
+)
+from quorumlab.tasks.mlflow.store.creation import (
+    LACKS_FILES,
+    NewRun,
+    add_texts,
+    create_run,
+    end_run,
+    local_folder,
+)
+from quorumlab.tasks.mlflow.store.database import DATABASE, FILES
+from quorumlab.tasks.report.result_folder import DATA_DOCS
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.ledger.operations import OperationFigures
+from quorumlab.sim_core.ledger.database.operations import OperationFigures
 from quorumlab.sim_core.settings import AlertsConfig
 from quorumlab.sim_core.system.log import BothLoggers
 

@@ -20,8 +20,8 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
-from quorumlab.sim_core.runs.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.worker.batch import Item, Job, RunError
 from quorumlab.sim_core.schema import Frozen
 from quorumlab.sim_core.settings import LoggingConfig
 from quorumlab.sim_core.system.log import BothLoggers, also_logging_to

@@ -19,9 +19,9 @@ from itertools import groupby
 from pathlib import Path
 
 from quorumlab.sim_core.model_interface.simulation import RemoteObject
-from quorumlab.sim_core.runs.batch import Attachment, Item, Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.sim_core.runs.watch import Watch
+from quorumlab.sim_core.runs.worker.batch import Attachment, Item, Job, simulate_jobs
+from quorumlab.sim_core.runs.worker.watch import Watch
 from quorumlab.sim_core.settings import ProfileKind
 from quorumlab.sim_core.system.extras import expect_installed
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder

@@ -17,7 +17,7 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
-from quorumlab.sim_core.ledger.operations import Operations
+from quorumlab.sim_core.ledger.database.operations import Operations
 from quorumlab.sim_core.ledger.writer import QueueCounts
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment

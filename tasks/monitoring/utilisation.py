@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
-from quorumlab.sim_core.ledger.operations import Operations
+from quorumlab.sim_core.ledger.database.operations import Operations
 
 MIN_SHARE = 0.1
 """Advice is given only if the workers were waiting for at least this share of the time."""

@@ -16,7 +16,7 @@ from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.formatting import percent, probability
-from quorumlab.sim_core.ledger.counts import kept_in_words, run_counts
+from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import UNFINISHED

@@ -28,7 +28,7 @@ from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import listed, similar_names
-from quorumlab.tasks.child_process import ChildProcess
+from quorumlab.tasks.processes.child_process import ChildProcess
 
 MODULE = "quorumlab.flows.python.figure_process"
 

@@ -12,7 +12,7 @@ from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import values_as_text
 from quorumlab.sim_core.text.messages import listed

@@ -17,7 +17,7 @@ from quorumlab.sim_core.text.latex import for_latex
 from quorumlab.sim_core.text.math_titles import as_latex, as_plain
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 
 if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.figures.charts.theme import Picture

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.figures.charts.drawing import start_engine
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.tasks.prepared_pool import PreparedPool
+from quorumlab.tasks.processes.prepared_pool import PreparedPool
 
 if TYPE_CHECKING:  # they import Altair, which is slow
     from quorumlab.sim_core.figures.charts.gallery import Gallery

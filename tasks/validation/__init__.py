@@ -3,7 +3,7 @@
 The stage is `tasks/validate.py`. It applies two kinds of checks:
 
 - The *ledger rules* apply to every run: for example, the hash chain is intact, and there are no
-  rows beyond the committed steps. `sim_core/ledger/validation.py` checks these rules, and
+  rows beyond the committed steps. `sim_core/ledger/checks/validation.py` checks these rules, and
   `ledger_rules` evaluates them again with Great Expectations.
 - The *user's expectations* are listed in `validation.expectations` (`user_expectations`). `tables`
   reads the rows, `scope` determines which rows must be evaluated together, and `table_checks`

@@ -14,9 +14,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from quorumlab.sim_core.ledger.checks.validation import finished_runs
+from quorumlab.sim_core.ledger.checks.validation_report import CRITICAL, ValidationReport
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation import finished_runs
-from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
 from quorumlab.sim_core.runs.run_row import RunRow, is_damage
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.validation import RUNS, OwnExpectation

@@ -19,16 +19,16 @@ from sqlalchemy import URL
 
 from quorumlab.sim_core.errors import ValidationFailed
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.coverage import by_model
-from quorumlab.sim_core.ledger.engine import reading_url
-from quorumlab.sim_core.ledger.expectations import LedgerRules, rules_of
-from quorumlab.sim_core.ledger.selection import batch_queries
+from quorumlab.sim_core.ledger.checks.coverage import by_model
+from quorumlab.sim_core.ledger.checks.expectations import LedgerRules, rules_of
+from quorumlab.sim_core.ledger.checks.selection import batch_queries
+from quorumlab.sim_core.ledger.checks.validation import validate_runs
+from quorumlab.sim_core.ledger.checks.validation_report import NOT_CHECKED, ValidationReport
+from quorumlab.sim_core.ledger.database.engine import reading_url
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation import validate_runs
-from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.run_row import RunRow
-from quorumlab.tasks.prepared_pool import PreparedPool
+from quorumlab.tasks.processes.prepared_pool import PreparedPool
 from quorumlab.tasks.validation.library import (
     batches_of_frames,
     error_of,

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.ledger.validation_report import (
+from quorumlab.sim_core.ledger.checks.validation_report import (
     NOT_CHECKED,
     Failure,
     RuleResult,

@@ -19,13 +19,13 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation_report import (
+from quorumlab.sim_core.ledger.checks.validation_report import (
     NOT_CHECKED,
     Failure,
     RuleResult,
     status_of,
 )
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings.validation import RUNS, STEPS, OwnExpectation
 from quorumlab.sim_core.text.messages import shortened

@@ -17,8 +17,8 @@ import pyarrow.parquet as pq
 
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.ledger.row_checks import model_of
-from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file

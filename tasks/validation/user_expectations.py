@@ -8,8 +8,8 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, UserError, ValidationFailed
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.checks.validation_report import CRITICAL, ValidationReport
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings.validation import RUNS, OwnExpectation
 from quorumlab.sim_core.text.messages import expect_known, shortened

@@ -47,7 +47,7 @@ NO_TEMPLATE = ("sys.prefix", "'/nowhere'")
 MECHANISMS = {
     "gathering": Mechanism(
         SERIES,
-        {"sim_core/model_process/gathering.py": ("SECONDS = 0.1", "SECONDS = 0.0")},
+        {"sim_core/model_process/kinds/gathering.py": ("SECONDS = 0.1", "SECONDS = 0.0")},
     ),
     "forks": Mechanism(
         START, {"sim_core/system/machine/forked.py": ('sys.platform == "linux"', "False")}
@@ -55,7 +55,7 @@ MECHANISMS = {
     "templates": Mechanism(
         TINY,
         {
-            "tasks/mlflow/database.py": NO_TEMPLATE,
+            "tasks/mlflow/store/database.py": NO_TEMPLATE,
             "flows/services/prefect_database.py": NO_TEMPLATE,
             "sim_core/system/folders/database_templates.py": ("cache_folder() /", "Path.cwd() /"),
         },

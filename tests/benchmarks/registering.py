@@ -11,7 +11,7 @@ from pathlib import Path
 from statistics import median
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder

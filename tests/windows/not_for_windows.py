@@ -11,13 +11,13 @@ FILES = {
     "flows/cli/commands/test_job.py": "SLURM",
     "flows/services/test_worker_folder.py": "modes of files",
     "flows/test_situations.py": "fcntl",
-    "tasks/test_result_folder.py": "SIGKILL",
+    "tasks/report/test_result_folder.py": "SIGKILL",
     "sim_core/system/folders/test_temporary.py": "fcntl",
     "sim_core/system/machine/test_operating_system.py": "resource",
-    "sim_core/versions/test_checkout.py": "symbolic links",
-    "tasks/execution/test_processors.py": "Ray",
-    "tasks/execution/test_ray_capacity.py": "Ray",
-    "tasks/execution/test_ray_settings.py": "Ray",
+    "sim_core/versions/private_copy/test_checkout.py": "symbolic links",
+    "tasks/executors/test_processors.py": "Ray",
+    "tasks/executors/test_ray_capacity.py": "Ray",
+    "tasks/executors/test_ray_settings.py": "Ray",
 }
 TESTS = {
     "test_content_is_on_disk_before_the_file_gets_its_name": "/proc",

@@ -45,7 +45,7 @@ from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.origin import Origin, origin_of
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 from quorumlab.tasks.write_results import RECORD
 
 

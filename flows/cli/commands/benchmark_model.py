@@ -39,7 +39,7 @@ from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.timing.findings.timings import Turns
 from quorumlab.sim_core.user_models.timing.subject import Subject
-from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.tasks.mlflow.store.client import tracking_address
 
 SAMPLES = 5
 MAX_SAMPLES = 20

@@ -19,7 +19,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.findings import Question, Report
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.counts import model_versions
+from quorumlab.sim_core.ledger.progress import model_versions
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import questions_of
@@ -34,7 +34,7 @@ from quorumlab.sim_core.results.records.run_warnings import run_doubts
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.results.stored_runs import shared_units
-from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.meanings import directed, merged

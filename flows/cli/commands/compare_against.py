@@ -23,8 +23,8 @@ from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.records.run_warnings import run_doubts
 from quorumlab.sim_core.results.results import collect_results
+from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.runs.run_row import ENDED, State
-from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.tasks.history.before_and_now import draw_changes

@@ -11,7 +11,7 @@ from quorumlab.flows.cli.commands.compare import OTHER_VERSION, compare_experime
 from quorumlab.flows.cli.commands.compare_against import compare_against, have_same_points
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.ledger.access import experiment_called
 from quorumlab.sim_core.ledger.store import Ledger
 
 OF_PAIRS = ("metrics", "alpha", "smallest_effect", "deterministic", "group", "html_file", "where")

@@ -20,7 +20,7 @@ from quorumlab.sim_core.inference.claims import ONLY_IF_EXACT
 from quorumlab.sim_core.inference.findings import ALPHA, Question, Report
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.records.record import records_where
-from quorumlab.sim_core.runs.slices import Where
+from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.tables.layouts import SEEDS, named

@@ -20,17 +20,17 @@ from quorumlab.flows.environment import prepare_environment
 from quorumlab.flows.slurm.jobs import active_jobs, jobs_of
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.deletion import (
+from quorumlab.sim_core.ledger.experiment_locks import is_at_work, remove_lock_files
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.deletion import (
     attempts_of,
     delete_experiment,
     footprint,
     forget_attempts,
     revoke_claims,
 )
-from quorumlab.sim_core.ledger.experiment_locks import is_at_work, remove_lock_files
-from quorumlab.sim_core.ledger.retention import remove_garbage
-from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.retention import remove_garbage
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -38,7 +38,7 @@ from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.deleted_files import remove_files
 from quorumlab.tasks.mlflow.messenger import end_left_runs
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 
 
 def delete_named(

@@ -32,12 +32,12 @@ from quorumlab.sim_core.errors import (
     UserError,
     WorkspaceError,
 )
-from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.location import read_ledger_settings
-from quorumlab.sim_core.ledger.migrations.upgrade import schema_of
-from quorumlab.sim_core.ledger.retention import damage, find_garbage, size_of
+from quorumlab.sim_core.ledger.database.engine import open_engine
+from quorumlab.sim_core.ledger.database.location import read_ledger_settings
+from quorumlab.sim_core.ledger.database.migrations.upgrade import schema_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import HEAD, missing_parts
+from quorumlab.sim_core.ledger.upkeep.retention import damage, find_garbage, size_of
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
@@ -45,7 +45,7 @@ from quorumlab.sim_core.system.folders.workspace import Workspace, usable_worksp
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.executors.ray.shared_ray import find_shared_ray
 from quorumlab.tasks.monitoring.utilisation import here
-from quorumlab.tasks.service_processes import is_free, silence_of, use_services
+from quorumlab.tasks.services.service_processes import is_free, silence_of, use_services
 
 GIGABYTE = 1 << 30
 RAY_SECONDS = 60

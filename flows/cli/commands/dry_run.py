@@ -18,7 +18,7 @@ from quorumlab.flows.speed.estimates.totals import Totals, estimate
 from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.inference.uncertainty.inputs import column_in_words, factor_in_words
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import narrator_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
@@ -31,8 +31,8 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_result
 from quorumlab.tasks.execution.single_runs import first_runs_of, may_run_once
+from quorumlab.tasks.guards.disk_space import free_bytes, note_on_tables, without_result
 
 DESCRIBED_POINTS = 4
 NOTABLE_MB = 200

@@ -28,17 +28,16 @@ from quorumlab.sim_core.errors import (
     ValidationFailed,
     WorkspaceError,
 )
-from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.flow_run_names import experiment_called
-from quorumlab.sim_core.ledger.resume_steps import kept_steps
-from quorumlab.sim_core.ledger.retention import damage
+from quorumlab.sim_core.ledger.access import experiment_called, find_experiment, opened, state_of
+from quorumlab.sim_core.ledger.checks.validation import finished_runs
+from quorumlab.sim_core.ledger.checks.validation_report import NOT_CHECKED, ValidationReport
+from quorumlab.sim_core.ledger.checks.verify import verify_runs
+from quorumlab.sim_core.ledger.progress import kept_steps
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of, readable_config
 from quorumlab.sim_core.ledger.run_queries import HAS_ERROR, has_run, parts_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.ledger.validation import finished_runs
-from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
-from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.ledger.upkeep.retention import damage
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
@@ -59,7 +58,7 @@ from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_terminal, printable
 from quorumlab.tasks.report.json_files import reading_json
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 
 MAX_LISTED = 20
 MAX_STATEMENTS = 5

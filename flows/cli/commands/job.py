@@ -35,11 +35,11 @@ from quorumlab.sim_core.errors import (
     ServiceLost,
 )
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.counts import run_counts
-from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.location import remember_ledger
+from quorumlab.sim_core.ledger.database.engine import open_engine
+from quorumlab.sim_core.ledger.database.location import remember_ledger
+from quorumlab.sim_core.ledger.database.snapshot import offering_snapshot
+from quorumlab.sim_core.ledger.progress import run_counts
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs
-from quorumlab.sim_core.ledger.snapshot import offering_snapshot
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import (
@@ -48,7 +48,7 @@ from quorumlab.sim_core.system.folders.host_lock import (
 )
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import is_on_network
-from quorumlab.tasks.service_processes import read_services
+from quorumlab.tasks.services.service_processes import read_services
 from quorumlab.tasks.session import Session
 
 REPORT_SECONDS = 2.0

@@ -17,7 +17,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.runs.activity import ActivityFiles, Executing
-from quorumlab.sim_core.runs.draws import DRAWN
+from quorumlab.sim_core.runs.points.draws import DRAWN
 from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.system.machine import shell

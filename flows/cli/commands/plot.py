@@ -18,13 +18,12 @@ from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
 from quorumlab.sim_core.figures.tables.values import formula_of
-from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.ledger.access import experiment_called, find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.steps import steps_in_parts
-from quorumlab.sim_core.runs.slices import conditions_of
+from quorumlab.sim_core.runs.points.slices import conditions_of
 from quorumlab.sim_core.settings.figures import STEP, Figure
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.system.folders.project import project_folder

@@ -24,15 +24,15 @@ from quorumlab.flows.speed.subjects import subjects_of
 from quorumlab.flows.terminal.activity import showing_activity
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.methods.choice import first_plan
-from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.worker.batch import Attachment, RunError
 from quorumlab.sim_core.settings import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.system.folders.workspace import open_workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.user_models.model import EXTERNAL
 from quorumlab.sim_core.user_models.timing.memory_profile import profile_memory
 from quorumlab.tasks.executors.capacity import refuse_what_does_not_fit
-from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.tasks.mlflow.store.client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
 from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples

@@ -48,6 +48,7 @@ from quorumlab.sim_core.errors import (
     UserError,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
+from quorumlab.sim_core.ledger.checks.verify import Break, verify_runs
 from quorumlab.sim_core.ledger.run_queries import (
     HAS_ENDED,
     IS_UNPUBLISHED,
@@ -56,13 +57,12 @@ from quorumlab.sim_core.ledger.run_queries import (
     parts_of,
 )
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.verify import Break, verify_runs
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace import existing_workspace
-from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.messenger import end_left_runs
-from quorumlab.tasks.service_processes import use_services
+from quorumlab.tasks.mlflow.store.client import tracking_address
+from quorumlab.tasks.services.service_processes import use_services
 
 if TYPE_CHECKING:  # importing Prefect takes seconds
     from quorumlab.tasks.prefect.flow_run_states import Record

@@ -31,14 +31,14 @@ from quorumlab.flows.cli.commands.run import say_what_is_shared
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.checks.validation import validate_runs
+from quorumlab.sim_core.ledger.checks.verify import verify_run
 from quorumlab.sim_core.ledger.earlier.seeding import has_no_binding, may_have_twin_streams
-from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.run_queries import keys_that_begin_with
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.ledger.validation import validate_runs
-from quorumlab.sim_core.ledger.verify import verify_run
+from quorumlab.sim_core.ledger.upkeep.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import stored_round
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache

@@ -24,9 +24,9 @@ from quorumlab.sim_core.user_models.process.pool import described, loaded_model_
 from quorumlab.sim_core.user_models.script.main_function import Found
 from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, script_of
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
-from quorumlab.sim_core.versions.delivery import is_delivered
+from quorumlab.sim_core.versions.delivering.delivery import is_delivered
+from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.fingerprints import code_cells, fingerprint
-from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.use import Contents, Use
 from quorumlab.sim_core.versions.version import File
 

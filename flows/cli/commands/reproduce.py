@@ -49,10 +49,10 @@ from quorumlab.sim_core.answers.of_study import source_of
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.checks.verify import verify_runs
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts

@@ -33,8 +33,8 @@ from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot, snapshot_to_read
 from quorumlab.sim_core.ledger.run_queries import HAS_FAILED, LACKS_RESULT, each_run, has_run
-from quorumlab.sim_core.ledger.snapshot import accepting_snapshot, snapshot_to_read
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import continuation_of, method_of
@@ -48,7 +48,7 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import (
     Workspace,
 )
-from quorumlab.sim_core.versions.sharing import shared_in_words
+from quorumlab.sim_core.versions.freezing.sharing import shared_in_words
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.history.generated_names import generated_names, with_name

@@ -25,7 +25,7 @@ from quorumlab.sim_core.errors import (
     RunFailed,
     UserError,
 )
-from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine import shell

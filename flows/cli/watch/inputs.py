@@ -27,9 +27,9 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
-from quorumlab.sim_core.versions.delivery import is_delivered
+from quorumlab.sim_core.versions.delivering.delivery import is_delivered
+from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.mentions import absolute
-from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.use import Contents, UsedFiles
 from quorumlab.sim_core.versions.version import Version

@@ -16,7 +16,7 @@ from itertools import islice
 from pathlib import Path
 
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
-from quorumlab.sim_core.versions.freeze import NO_INPUTS
+from quorumlab.sim_core.versions.freezing.freeze import NO_INPUTS
 from quorumlab.sim_core.versions.written import is_redirected_output
 
 POLL_SECONDS = 0.1

@@ -63,7 +63,7 @@ from quorumlab.sim_core.system.machine.locks import lock, open_to_lock, unlock
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.user_models.settings.secret_values import LONG_KEY, Secrets
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
-from quorumlab.sim_core.versions.freeze import FROM_CELLS
+from quorumlab.sim_core.versions.freezing.freeze import FROM_CELLS
 
 Choices = Mapping[str, Mapping[str, object]]
 """For each parameter, its values by their labels."""

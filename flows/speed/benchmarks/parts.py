@@ -14,8 +14,8 @@ import numpy as np
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.speed.benchmarks.samples import seconds_of
-from quorumlab.sim_core.runs.batch import Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.worker.batch import Job, simulate_jobs
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
 
@@ -81,9 +81,9 @@ def use_ledger(what: str) -> float:
     """
     from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
     from quorumlab.sim_core.built_in.engine.entries import VOTE, make_entries
-    from quorumlab.sim_core.ledger.engine import open_engine
-    from quorumlab.sim_core.ledger.rows import insert_entries
+    from quorumlab.sim_core.ledger.database.engine import open_engine
     from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.ledger.stored_runs.rows import insert_entries
     from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 
     n = np.arange(1_000)

@@ -15,7 +15,12 @@ from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.text.escaping import for_markdown, for_mlflow, for_terminal
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, optional_files, user_name
+from quorumlab.tasks.mlflow.store.client import (
+    find_experiment,
+    mlflow_client,
+    optional_files,
+    user_name,
+)
 
 FIGURES = ("peak_rss_mb", "import_seconds", "warm_up_seconds", *PROGRAM_FIGURES)
 PARAMETERS = ("study", "night", "model")

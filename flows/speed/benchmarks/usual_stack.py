@@ -110,7 +110,7 @@ def main(scale: float) -> None:
 
     The databases of Prefect and MLflow start as copies of templates, as they do in quorumlab.
     """
-    from quorumlab.tasks.mlflow import database
+    from quorumlab.tasks.mlflow.store import database
 
     folder = Path.cwd()
     os.environ.update(SETTINGS | {"PREFECT_HOME": str(folder)})

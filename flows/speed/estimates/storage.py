@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from quorumlab.flows.speed.estimates.trial import TriedRun
-from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.retention import size_of
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.upkeep.retention import size_of
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.flows.speed.estimates.stopwatch import Stopwatch
-from quorumlab.sim_core.ledger.checkpoint_rows import KEPT_CHECKPOINTS
+from quorumlab.sim_core.ledger.stored_runs.checkpoint_rows import KEPT_CHECKPOINTS
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing, Rehearsing
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import (
@@ -22,8 +22,8 @@ from quorumlab.sim_core.model_interface.simulation import (
     Replicate,
     Simulation,
 )
-from quorumlab.sim_core.runs.checkpoint_parts import in_parts
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate_replicates
+from quorumlab.sim_core.runs.worker.checkpoint_parts import in_parts
 
 STEPPING_SECONDS = 2.0
 """The time limit for timing a run's steps. If the run takes longer, it is stopped and its total

@@ -22,9 +22,9 @@ from quorumlab.sim_core.built_in.engine.entries import (
     METRIC_VALUES,
 )
 from quorumlab.sim_core.built_in.engine.metrics import FLOW_COUNTS
-from quorumlab.sim_core.ledger.expectations import described, entries, gaps, is_kept, where
+from quorumlab.sim_core.ledger.checks.expectations import described, entries, gaps, is_kept, where
 from quorumlab.sim_core.model_interface.rules import Query, Rules, RunColumns
-from quorumlab.sim_core.runs.draws import stored_setting
+from quorumlab.sim_core.runs.points.draws import stored_setting
 
 KIND = {kind.name: kind for kind in ENTRIES}
 

@@ -24,7 +24,7 @@ from quorumlab.sim_core.built_in.engine.entries import KEPT, MAX_COUNT, METRIC_C
 from quorumlab.sim_core.built_in.engine.metrics import metrics_of_counts, split_metrics
 from quorumlab.sim_core.built_in.engine.phases import move_reputations, tally_ballots
 from quorumlab.sim_core.model_interface.rules import Compared, RunColumns
-from quorumlab.sim_core.runs.draws import stored_setting
+from quorumlab.sim_core.runs.points.draws import stored_setting
 
 _SUMS = ", ".join(
     f"coalesce(sum(CASE WHEN {name} BETWEEN {-MAX_COUNT} AND {MAX_COUNT} THEN {name} END), 0)"

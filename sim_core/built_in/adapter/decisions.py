@@ -20,10 +20,10 @@ from quorumlab.sim_core.built_in.engine.entries import unpack_ballots
 from quorumlab.sim_core.built_in.engine.plugins import PLUGINS, plugins_in
 from quorumlab.sim_core.built_in.engine.random_streams import Streams
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
+from quorumlab.sim_core.ledger.checks.verify import ROWS_AT_ONCE
 from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
-from quorumlab.sim_core.ledger.verify import ROWS_AT_ONCE
 from quorumlab.sim_core.model_interface.rules import RunColumns
-from quorumlab.sim_core.runs.draws import DRAWN, with_draw
+from quorumlab.sim_core.runs.points.draws import DRAWN, with_draw
 
 Counts = NDArray[np.int64]
 COLUMNS = ("step", "proposal", "outcome", "accept", "reject", "abstain", "registered", "ballots")

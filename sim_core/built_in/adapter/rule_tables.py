@@ -6,7 +6,7 @@ from __future__ import annotations
 from quorumlab.sim_core.built_in.adapter.checks import BALLOTS, COUNTED, EXPECTATIONS, total
 from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.built_in.engine.metrics import FLOW_COUNTS
-from quorumlab.sim_core.ledger.expectations import ColumnRule, LedgerRules, entries
+from quorumlab.sim_core.ledger.checks.expectations import ColumnRule, LedgerRules, entries
 
 RULES_OF_TABLE = {
     "proposal": ("one proposal per number", "a decision by the deadline"),

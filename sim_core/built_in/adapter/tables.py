@@ -9,7 +9,7 @@ import numpy as np
 
 from quorumlab.sim_core.built_in.engine.entries import ENTRIES, METRIC_VALUES
 from quorumlab.sim_core.built_in.engine.metrics import derived_ratios
-from quorumlab.sim_core.ledger.rows import read_table
+from quorumlab.sim_core.ledger.stored_runs.rows import read_table
 from quorumlab.sim_core.ledger.tables import entry_table
 from quorumlab.sim_core.model_interface.capabilities import LedgerReader
 

@@ -25,7 +25,7 @@ from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes, varying_axes
-from quorumlab.sim_core.runs.slices import in_words
+from quorumlab.sim_core.runs.points.slices import in_words
 
 MAX_PANELS = 12
 """The maximum number of values of one facet."""

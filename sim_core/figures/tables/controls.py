@@ -20,8 +20,14 @@ from quorumlab.sim_core.figures.tables.roles import Settings, cells_of, is_part,
 from quorumlab.sim_core.inference.factors import Factor, PointResult
 from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.layout import Layout
-from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.runs.slices import conditions_of, full_name, in_words, is_in_slice, selected
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import (
+    conditions_of,
+    full_name,
+    in_words,
+    is_in_slice,
+    selected,
+)
 from quorumlab.sim_core.settings.figures import Figure
 
 

@@ -28,7 +28,7 @@ from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.outcomes.formulas import setting_of
 from quorumlab.sim_core.results.series.running_sums import Flags
-from quorumlab.sim_core.runs.point_values import plain_name
+from quorumlab.sim_core.runs.points.point_values import plain_name
 
 Numbers = dict[str, Values]
 """Columns such as `value` and `low`, each as `[n_cells or n_marks, n_places]`."""

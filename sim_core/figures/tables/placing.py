@@ -15,7 +15,7 @@ from quorumlab.sim_core.figures.tables.roles import (
     with_full_names,
 )
 from quorumlab.sim_core.inference.factors import PointResult
-from quorumlab.sim_core.runs.slices import factor_names
+from quorumlab.sim_core.runs.points.slices import factor_names
 from quorumlab.sim_core.settings.figures import STEP, Figure
 from quorumlab.sim_core.text.messages import similar_names
 

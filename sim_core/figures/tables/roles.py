@@ -26,8 +26,8 @@ from quorumlab.sim_core.figures.tables.arrangement import (
 from quorumlab.sim_core.inference.factors import Factor, PointResult, varying_factors
 from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
-from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.runs.slices import (
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import (
     PART,
     Where,
     conditions_of,

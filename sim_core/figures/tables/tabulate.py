@@ -30,8 +30,8 @@ from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
 from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.series.curves import series_behind
-from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.runs.slices import factor_names, selected
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import factor_names, selected
 from quorumlab.sim_core.settings.figures import STEP, Figure
 from quorumlab.sim_core.text.messages import expect_known
 

@@ -29,7 +29,7 @@ from quorumlab.sim_core.results.records.record import (
     with_metrics,
 )
 from quorumlab.sim_core.results.records.state_counts import count_names
-from quorumlab.sim_core.runs.derived import overlap
+from quorumlab.sim_core.runs.points.derived import overlap
 from quorumlab.sim_core.settings.metrics.arithmetic import (
     Formula,
     FormulaError,

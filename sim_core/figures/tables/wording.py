@@ -26,9 +26,9 @@ from quorumlab.sim_core.figures.words import NAMES, Words, in_words
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.runs.slices import conditions_of, equal_levels, full_name, levels_of
-from quorumlab.sim_core.runs.slices import in_words as slice_in_words
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import conditions_of, equal_levels, full_name, levels_of
+from quorumlab.sim_core.runs.points.slices import in_words as slice_in_words
 from quorumlab.sim_core.settings.figures import Figure
 
 UNIT = re.compile(r" [(\[][^()\[\]]*[)\]]$")

@@ -25,8 +25,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from quorumlab.sim_core.inference.factors import PointResult, factors_of
-from quorumlab.sim_core.runs.point_values import plain_name
-from quorumlab.sim_core.runs.slices import PART
+from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.slices import PART
 
 UNNAMED = re.compile(r"part\d+(\+part\d+)*")
 FEWEST_ON_A_CURVE = 3

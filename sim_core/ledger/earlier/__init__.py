@@ -2,7 +2,7 @@
 
 Stored data of every release opens whole. The rest of the code should know only today's forms, so
 the older ones are translated here, when they are read. Nothing here serves old *programs*: commands,
-studies and scripts must use today's names. Changes of the tables are in `../migrations`.
+studies and scripts must use today's names. Changes of the tables are in `../database/migrations`.
 
 | Module | Opens | Stored by |
 |---|---|---|

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import expect_metrics
-from quorumlab.sim_core.runs.draws import Drawn, check_draws
+from quorumlab.sim_core.runs.points.draws import Drawn, check_draws
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.factors import values_at

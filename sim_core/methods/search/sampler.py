@@ -29,7 +29,7 @@ import numpy as np
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.search.trials import Aim, Row, Trial
-from quorumlab.sim_core.runs.designs import draw_unit_cube
+from quorumlab.sim_core.runs.points.designs import draw_unit_cube
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.settings.factors import Bounded, Range, values_at
 

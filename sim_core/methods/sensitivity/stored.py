@@ -28,8 +28,8 @@ from quorumlab.sim_core.methods.sensitivity.indices import (
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.results.records.record import RunRecord, metric_names
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.runs.derived import ABSENT, part_at
-from quorumlab.sim_core.runs.designs import Design, make_design
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
+from quorumlab.sim_core.runs.points.designs import Design, make_design
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.system.machine import shell

@@ -12,7 +12,7 @@ Once, to describe the model:
    the packages that it may load.
 3. quorumlab chooses one way, the *binding*, and sends it with each request.
 
-For each run of a function or class (`../python_model.py` joins these parts):
+For each run of a function or class (`../kinds/python_model.py` joins these parts):
 
 1. `seeds` gives the run's seed to one place, and derived seeds to the other generators.
 2. `arguments` turns the JSON values of the parameters into the types that the model expects.

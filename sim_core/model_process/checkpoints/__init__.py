@@ -8,7 +8,7 @@ time, but not its results.
 
 This package saves a Python model with `step()`. A function, script or shell command has no moment
 at which it could be saved, and starts over. A program that speaks JSON lines can save itself, and only
-its bytes are passed on (`../program_lines.py`). It is asked to only with `checkpoints=true`, by default
+its bytes are passed on (`../kinds/program_lines.py`). It is asked to only with `checkpoints=true`, by default
 every 50 steps (`_can_save` and `PROGRAM_EVERY` in `user_models/running/run.py`).
 
 Terms

@@ -4,7 +4,7 @@ A resumed run starts in a fresh copy. If the model appends a row to `log.csv` in
 of the earlier steps must be put back, or the delivered file would lack them.
 
 Before a run, quorumlab writes the *stamp* of each entry of the copy to `stamps.json`: its mode,
-inode, size and times (`versions/checkout.py`). A snapshot holds every entry whose stamp differs
+inode, size and times (`versions/private_copy/checkout.py`). A snapshot holds every entry whose stamp differs
 now, with its whole content. Unlike the record in `opened`, stamps also show what compiled code and
 other programs have written.
 """

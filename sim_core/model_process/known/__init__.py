@@ -6,7 +6,7 @@ assigns to a module, a class or a public table, as with `math.floor = math.ceil`
 private variables are caches, and change no result.
 
 Nothing is known of any other library. `isolation=reimport` therefore imports it again for each run
-(`../reimport.py`), and a checkpoint compares all of its objects (`../checkpoints/library_state.py`).
+(`../serving/reimport.py`), and a checkpoint compares all of its objects (`../checkpoints/library_state.py`).
 """
 
 from __future__ import annotations

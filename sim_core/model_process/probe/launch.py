@@ -9,10 +9,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from ..kinds.python_script import first_libraries
 from ..libraries import copy
 from ..messages import Request, Response
 from ..protocol import Unusable, Values
-from ..python_script import first_libraries
 from ..trials.by_hand import plain_environment
 
 PROBE = str(Path(__file__).with_name("__main__.py"))

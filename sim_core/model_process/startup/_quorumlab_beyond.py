@@ -53,7 +53,7 @@ COMPILED_CLIENTS = frozenset((
     "pyarrow._s3fs", "pyarrow._flight", "rpy2", "jpype", "juliacall", "matlab",
 ))  # fmt: skip
 """Modules that reach a server or another language without an audit event. Their import counts."""
-STARTS_THE_MODEL = "quorumlab_worker.commands"
+STARTS_THE_MODEL = "quorumlab_worker.kinds.commands"
 """The module that starts a model which is a command or a program."""
 CONNECTS = ("socket.connect", "socket.sendto")
 

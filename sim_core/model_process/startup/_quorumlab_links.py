@@ -10,7 +10,7 @@ may have removed the link, or pointed it elsewhere. There are three kinds of lin
 - A link to its own original, such as `TOP/home/ann/north` to `/home/ann/north`. It stands for what is
   not copied, so its name is right already.
 - A link of the user's. It stays in the name, because the user may point it elsewhere.
-  `versions/checkout.py` lists these links in a file.
+  `versions/private_copy/checkout.py` lists these links in a file.
 - Any other link is the run's, whichever program has made it.
 
 This runs before a user's script, so it imports no module that the script's folder could replace.

@@ -68,7 +68,7 @@ from quorumlab.sim_core.results.records.categories import codes, share_outcomes
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.results.records.state_counts import summaries_of_codes
-from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,

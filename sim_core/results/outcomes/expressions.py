@@ -36,7 +36,7 @@ from quorumlab.sim_core.results.series.stored_series import (
     stored_series,
 )
 from quorumlab.sim_core.runs.records.stored import descriptions
-from quorumlab.sim_core.runs.series import Series
+from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     FORMS,
     LENGTH,

@@ -20,9 +20,9 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.records.interventions import change_step
 from quorumlab.sim_core.results.records.metric_columns import RunMetrics
 from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
-from quorumlab.sim_core.runs.derived import ABSENT
-from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
-from quorumlab.sim_core.runs.namesakes import (
+from quorumlab.sim_core.runs.points.derived import ABSENT
+from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.points.namesakes import (
     TWO_LENGTHS,
     ambiguous_length,
     ambiguous_name,

@@ -26,7 +26,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
 from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
-from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings.metrics.expressions import parse_threshold
 from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome, Statistic

@@ -20,10 +20,10 @@ from quorumlab.sim_core.hashing import canonical_json
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION, StoredWarmUps
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.derived import ABSENT
-from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
-from quorumlab.sim_core.runs.namesakes import are_namesakes
-from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.points.derived import ABSENT
+from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.points.namesakes import are_namesakes
+from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES

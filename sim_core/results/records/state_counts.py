@@ -35,7 +35,7 @@ from quorumlab.sim_core.settings.metrics.names import COST, RESOURCES, under_own
 from quorumlab.sim_core.text.messages import similar_names
 
 if TYPE_CHECKING:  # comparing a table must not need its libraries
-    from quorumlab.sim_core.runs.series import Series
+    from quorumlab.sim_core.runs.steps.series import Series
 
 STATES = "states"
 """Key in a run's details: the states of each agent variable that the run has counted."""

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.store import Ledger
-    from quorumlab.sim_core.runs.series import Series
+    from quorumlab.sim_core.runs.steps.series import Series
 
 StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
 """Yields parts of a `steps_frame` that has at least these runs, in order. No run is split."""
@@ -82,7 +82,7 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     """Return the columns `run` and `step`, and one for each series of a model's runs."""
     import pandas as pd
 
-    from quorumlab.sim_core.ledger.series import read_series
+    from quorumlab.sim_core.ledger.stored_runs.series import read_series
 
     horizons = {number: record.steps for number, record in records.items()}
     model_steps = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))

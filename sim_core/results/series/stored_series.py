@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.stored_runs.series import by_step, read_series, series_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.events import Values
@@ -23,7 +23,7 @@ from quorumlab.sim_core.results.records.record import (
 from quorumlab.sim_core.results.records.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.results.records.units import converted_series
 from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
-from quorumlab.sim_core.runs.series import Series
+from quorumlab.sim_core.runs.steps.series import Series
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
 )

@@ -29,7 +29,7 @@ from quorumlab.sim_core.results.records.record import RunRecord, metric_names, p
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.steps import without_settings
 from quorumlab.sim_core.results.views.batch_rows import column_of, last_rows
-from quorumlab.sim_core.runs.derived import overlap
+from quorumlab.sim_core.runs.points.derived import overlap
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.names import PREFIX, RESOURCES, own_name
 

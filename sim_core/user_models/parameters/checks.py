@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.nested import NUMBER_KEYS, REPLACE
 from quorumlab.sim_core.model_process.protocol import Values
-from quorumlab.sim_core.runs.formulas import FOR_ARITHMETIC, is_arithmetic
+from quorumlab.sim_core.runs.points.formulas import FOR_ARITHMETIC, is_arithmetic
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import did_you_mean, similar_names
 from quorumlab.sim_core.user_models.parameters.signatures import names_of, nested

@@ -9,7 +9,7 @@ for the setting `fixed_seeds` (`fixed_seeds.py`). A shared seed shows in two way
   This also covers commands and compiled code.
 - `in_runs`: a line gives a generator the same seed in all replicates. Each run of a Python model notes
   such seeds in its details (`model_process/seed_notes.py`). A trial gets these notes before the
-  runs (`trials/seeds.py`), and `tasks/shared_seeds.py` looks at those of the runs themselves.
+  runs (`trials/seeds.py`), and `tasks/guards/shared_seeds.py` looks at those of the runs themselves.
 
 Both work on stored values, because experiments share runs: one run may be the only replicate in one
 experiment, and one of ten in another. Nothing is shared if there is only one replicate. A seed that is drawn,

@@ -6,7 +6,7 @@ that, but imports the model again, which takes seconds with Mesa. There are two 
 - `fork`, the default on Linux. A fork of the imported model is as clean as a new interpreter. But it loses
   the threads of its parent, and shares its sockets and locks.
 - `reimport`, the default on Windows and macOS. The known libraries stay loaded, and all other modules
-  are imported again (`model_process/reimport.py`). That process starts new interpreters by itself if the
+  are imported again (`model_process/serving/reimport.py`). That process starts new interpreters by itself if the
   model has loaded other compiled code.
 
 `Isolation.choose` decides, in this order:

@@ -4,7 +4,7 @@ Importing a model can take seconds, and a run may take a millisecond. So a `Load
 once, and serves many runs. Each run must still find the same files as the first. `ask` sees to that:
 
 1. It starts the model's process (`handle.py`) if there is none, or if the last one is no longer usable.
-2. It resets the private copy (`versions/checkout.py`), unless the last run has left it untouched.
+2. It resets the private copy (`versions/private_copy/checkout.py`), unless the last run has left it untouched.
 3. It chooses how the run is kept apart from earlier ones, such as in a fork (`isolation.py`).
 4. It writes the run's parameter files into the copy, and sends the request.
 
@@ -31,11 +31,11 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.details import Details
+from quorumlab.sim_core.model_process.kinds.recorded_defaults import without_defaults
 from quorumlab.sim_core.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.model_process.messages import Description, Request, Response
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.model_process.protocol import HEAD_START
-from quorumlab.sim_core.model_process.recorded_defaults import without_defaults
 from quorumlab.sim_core.model_process.startup._quorumlab_writers import WRITER
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.paths import as_local, is_path, relative_name
@@ -58,8 +58,8 @@ from quorumlab.sim_core.user_models.process.shared_writing import this_writer
 from quorumlab.sim_core.user_models.process.slow_import import SlowImport
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.secret_values import Secrets, is_secret
-from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.sim_core.versions.written import WrittenFiles

@@ -53,7 +53,7 @@ class Saved:
     """The model's part, in Base64. Only the model's process looks into it."""
     results: dict[str, float] = field(default_factory=dict)
     inputs: dict[str, str] = field(default_factory=dict)
-    """The hashes of the inputs beyond the version that the run has needed so far (`versions/manifest.py`)."""
+    """The hashes of the inputs beyond the version that the run has needed so far (`versions/private_copy/manifest.py`)."""
     used: Values = field(default_factory=dict)
     """The record of what the run has used of its version so far."""
     beyond: Details = field(default_factory=Details)

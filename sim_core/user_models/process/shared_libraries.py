@@ -1,7 +1,7 @@
 """Start the model's processes on a machine as forks of one that has imported the model's libraries.
 
 Importing Mesa takes seconds, and the driver and each worker need a model's process of their own.
-`model_process/shared_libraries.py` explains how one process imports the libraries and then serves forks.
+`model_process/serving/shared_libraries.py` explains how one process imports the libraries and then serves forks.
 This module is quorumlab's end of it:
 
 1. The driver starts that process when it first loads the model, and keeps it in a `LibraryProcess`.

@@ -27,11 +27,11 @@ from quorumlab.sim_core.model_process.startup._quorumlab_writers import (
 from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.versions.checkout import Checkout
-from quorumlab.sim_core.versions.conflicts import as_override
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
-from quorumlab.sim_core.versions.manifest import Opened
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.private_copy.checkout import Checkout
+from quorumlab.sim_core.versions.private_copy.conflicts import as_override
+from quorumlab.sim_core.versions.private_copy.manifest import Opened
 
 
 def expect_steady_inputs(checkout: Checkout, changed: Iterable[str]) -> None:

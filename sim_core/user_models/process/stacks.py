@@ -29,7 +29,7 @@ ANSWER_SECONDS = 2.0
 PAUSE_SECONDS = 0.03
 FRAME = re.compile(r'^  File "(.*)", line (\d+) in (.*)$', re.MULTILINE)
 ESCAPE = re.compile(r"\\(x[0-9a-f]{2}|u[0-9a-f]{4}|U[0-9a-f]{8})")
-OWN_FOLDER = "/sim_core/user_models/model_process/"
+OWN_FOLDER = "/sim_core/model_process/"
 
 
 def stack_below(pid: int, file: Path, copy: str) -> str:

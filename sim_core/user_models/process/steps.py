@@ -1,7 +1,7 @@
 """Turn the steps in a model's responses into series.
 
 A message for each step would take longer than a quick step. So one response may stand for several
-steps with the same metrics (`model_process/gathering.py`). Its `metrics` are those of the last step,
+steps with the same metrics (`model_process/kinds/gathering.py`). Its `metrics` are those of the last step,
 and `earlier` has the values of the steps before, as floats in base64.
 """
 

@@ -2,7 +2,7 @@
 
 The process reports texts such as `path:/tmp/copy-1/home/ann/sir/rate.csv` and `module:helper`. Here, paths
 become names in the project, such as `rate.csv`, so that the record holds in every copy. Paths outside the
-project are dropped, because `versions/manifest.py` deals with them. Two things are added: the files whose
+project are dropped, because `versions/private_copy/manifest.py` deals with them. Two things are added: the files whose
 access times show that something has read them, and what a resumed run had used before its checkpoint.
 
 Here it is also decided that a run is *unobserved*, and so depends on its whole version: when the
@@ -20,7 +20,7 @@ from functools import lru_cache
 from weakref import WeakKeyDictionary
 
 from quorumlab.sim_core.model_process.startup import _quorumlab_use as kinds
-from quorumlab.sim_core.versions.checkout import Checkout, original_of
+from quorumlab.sim_core.versions.private_copy.checkout import Checkout, original_of
 from quorumlab.sim_core.versions.use import Contents, Record, Use
 
 Events = tuple[str, ...]

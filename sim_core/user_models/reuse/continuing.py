@@ -6,7 +6,7 @@ such a model is interrupted after it has delivered `state.json`, and the user re
 version differs from the experiment's, so the command would be refused, or would deliver everything twice.
 
 So the driver looks for an experiment that the command repeats or extends, and compares the two versions.
-If every difference is something that quorumlab itself has delivered (`versions/pending.py`), the command
+If every difference is something that quorumlab itself has delivered (`versions/delivering/pending.py`), the command
 takes the experiment's version in place of today's. One edit by the user is enough to prevent that.
 
 After an experiment has ended, a rewritten input does count as a change: the user who runs the model again
@@ -37,11 +37,11 @@ from quorumlab.sim_core.user_models.reuse.stored_use import (
     has_runs,
 )
 from quorumlab.sim_core.user_models.settings.variables import HydraSection
-from quorumlab.sim_core.versions.checkout import outdated
-from quorumlab.sim_core.versions.delivery import is_delivered
+from quorumlab.sim_core.versions.delivering.delivery import is_delivered
+from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
 from quorumlab.sim_core.versions.mentions import absolute
-from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.private_copy.checkout import outdated
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.version import Version
 

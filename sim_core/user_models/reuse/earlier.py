@@ -19,7 +19,7 @@ from typing import Protocol
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
-from quorumlab.sim_core.versions.git import files_at_commit
+from quorumlab.sim_core.versions.freezing.git import files_at_commit
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.version import Version
@@ -67,7 +67,7 @@ class Commit:
                     f"{name} does not exist in this git revision",
                     advice="Name a revision that contains the file, or an experiment that ran the file",
                 )
-        from quorumlab.sim_core.versions.revisions import at_commit
+        from quorumlab.sim_core.versions.freezing.revisions import at_commit
 
         version, contents = at_commit(today, self.commit)
         hold(version, contents)

@@ -4,7 +4,7 @@
 of the experiment will run:
 
 1. It finds the project's folder, and what the model's code imports or names (`versions/mentions.py`).
-2. It reads the files into a *draft* of the version (`versions/freeze.py`).
+2. It reads the files into a *draft* of the version (`versions/freezing/freeze.py`).
 3. It imports the model in a private copy of that draft. Only the import shows which libraries the model
    has, and it may have them in another Python than quorumlab's.
 4. With files and libraries, `code_hash.py` chooses the code hash. The version is then complete.
@@ -42,10 +42,8 @@ from quorumlab.sim_core.user_models.process.pool import adopt, described
 from quorumlab.sim_core.user_models.reuse.earlier import EARLIER
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.intervention import locations_of, noted_locations
-from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS, fingerprint
-from quorumlab.sim_core.versions.freeze import Project, freeze
-from quorumlab.sim_core.versions.manifest import named_inputs, no_copy_of
+from quorumlab.sim_core.versions.freezing.freeze import Project, freeze
 from quorumlab.sim_core.versions.mentions import (
     SCRIPTS,
     Mentions,
@@ -55,6 +53,8 @@ from quorumlab.sim_core.versions.mentions import (
     module_files,
     words_in,
 )
+from quorumlab.sim_core.versions.private_copy.checkout import outdated
+from quorumlab.sim_core.versions.private_copy.manifest import named_inputs, no_copy_of
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Kind, Version

@@ -1,7 +1,7 @@
 """What the stored experiments of a user's model say about the code that they ran.
 
 The engine asks these questions of any model, through `Provenance`. Two of them are the last test before a
-stored result is reused (`ledger/choice.py`), after `code_hash.py` has chosen the code hash. `can_reuse` is asked
+stored result is reused (`ledger/stored_runs/choice.py`), after `code_hash.py` has chosen the code hash. `can_reuse` is asked
 for every result, and `can_share` also for each that the experiment does not have yet.
 """
 

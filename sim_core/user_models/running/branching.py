@@ -28,8 +28,8 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps, WarmUp
-from quorumlab.sim_core.runs.derived import INTERPOLATIONS, is_within
-from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, is_within
+from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.user_models.settings.intervention import SECTION, STEP
 

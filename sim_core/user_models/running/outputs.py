@@ -5,13 +5,13 @@ has opened (`Opened`). The private copy shows what any program has changed (`Che
 
 1. Before the run, it hashes the paths that the code and the parameters name.
 2. At each checkpoint, it brings the record of used files up to date: `used` for the version (`usage.py`),
-   and `manifest` for the inputs beyond it (`versions/manifest.py`). The checkpoint stores both.
-3. At the end, it does so once more, and collects the outputs (`versions/collection.py`). Small ones travel
+   and `manifest` for the inputs beyond it (`versions/private_copy/manifest.py`). The checkpoint stores both.
+3. At the end, it does so once more, and collects the outputs (`versions/private_copy/collection.py`). Small ones travel
    with the result. Large ones are moved aside, because the copy is reset for the next run.
 
 Most runs write nothing and read only files of their version. They leave `at_end` early, since all this
 would otherwise take longer than a short run. Nothing here writes to the user's folder: the driver does
-that later (`versions/delivery.py`).
+that later (`versions/delivering/delivery.py`).
 """
 
 from __future__ import annotations
@@ -48,15 +48,15 @@ from quorumlab.sim_core.user_models.process.shared_writing import (
 )
 from quorumlab.sim_core.user_models.process.usage import usage_of
 from quorumlab.sim_core.user_models.settings.external import name_of
-from quorumlab.sim_core.versions.checkout import Content
-from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
-from quorumlab.sim_core.versions.conflicts import (
+from quorumlab.sim_core.versions.fingerprints import TOO_MANY
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.private_copy.checkout import Content
+from quorumlab.sim_core.versions.private_copy.collection import UNCHECKED, collect_outputs
+from quorumlab.sim_core.versions.private_copy.conflicts import (
     expect_no_missed_outputs,
     own_tracking,
 )
-from quorumlab.sim_core.versions.fingerprints import TOO_MANY
-from quorumlab.sim_core.versions.manifest import Opened, RunInputs
-from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.private_copy.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.use import Record, Use
 
 MAX_ENDS = 16

@@ -76,8 +76,8 @@ from quorumlab.sim_core.user_models.settings.run_length import (
     step_of_program,
     steps_to_request,
 )
-from quorumlab.sim_core.versions.manifest import Opened, how_to_reach
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.private_copy.manifest import Opened, how_to_reach
 
 PROGRAM_EVERY = 50
 """Default steps between the checkpoints of a program. Only Python models choose them by the clock."""

@@ -36,8 +36,8 @@ from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.user_models.settings.intervention import STEP
-from quorumlab.sim_core.versions.manifest import Opened
 from quorumlab.sim_core.versions.mentions import is_system
+from quorumlab.sim_core.versions.private_copy.manifest import Opened
 
 CACHES = {".cache", ".config", "__pycache__"}
 WRITES_OUTSIDE = Doubt(

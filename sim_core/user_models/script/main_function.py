@@ -28,10 +28,10 @@ from dataclasses import dataclass
 from quorumlab.sim_core.model_process.calling.arguments import EMPTY, converted
 from quorumlab.sim_core.model_process.calling.intervention import assignments
 from quorumlab.sim_core.model_process.calling.seeds import PLAIN
-from quorumlab.sim_core.model_process.commands import command_of
 from quorumlab.sim_core.model_process.generators import derived_seed
+from quorumlab.sim_core.model_process.kinds.commands import command_of
+from quorumlab.sim_core.model_process.kinds.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.model_process.messages import Request
-from quorumlab.sim_core.model_process.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.model_process.protocol import END_FLAGS, RETURNED, Values
 from quorumlab.sim_core.model_process.seed_calls import WATCHED
 from quorumlab.sim_core.text.infinity import as_literal

@@ -20,7 +20,7 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTION
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.model_process.protocol import APPLY, Values
-from quorumlab.sim_core.runs.derived import ABSENT, part_at
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.settings.factors import flat_factors
 from quorumlab.sim_core.system.folders.project import project_folder

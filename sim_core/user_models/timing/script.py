@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.model_process.program_lines import REQUEST_KEYS
+from quorumlab.sim_core.model_process.kinds.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.user_models.script.main_function import (
     NOTE_PROGRESS,
     Lines,

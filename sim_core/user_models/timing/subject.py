@@ -16,7 +16,7 @@ from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.model_process.startup._quorumlab_use import PATH
-from quorumlab.sim_core.runs.point_values import Scalar, flatten
+from quorumlab.sim_core.runs.points.point_values import Scalar, flatten
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.text.messages import shortened

@@ -35,10 +35,10 @@ from quorumlab.sim_core.errors import ServiceLost
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
-from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.executors.ray.calls import Options, Result
 from quorumlab.tasks.executors.ray.link_process import CALLS, LEAVE_SECONDS, OFFER
 from quorumlab.tasks.executors.ray.quiet_ray import folder_for_sockets
+from quorumlab.tasks.processes.child_process import ChildProcess
 
 PROGRAM = "quorumlab.tasks.executors.ray.link_process"
 DEFAULTS = {

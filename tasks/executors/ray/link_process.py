@@ -22,9 +22,9 @@ from typing import Any
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.system.machine.pipes import Connection
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.executors.ray.calls import RayCalls, job_named
 from quorumlab.tasks.executors.ray.command_environment import offer
+from quorumlab.tasks.processes.child_process import from_parent
 
 CALLS = "calls"
 OFFER = "environment"

@@ -48,10 +48,10 @@ from typing import Any
 
 from quorumlab.sim_core.errors import Interrupted, ServiceLost, WorkerDied
 from quorumlab.sim_core.model_interface.needs import Needs
-from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.large_states import LargeCheckpoint
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.runs.worker.batch import Item, Job
+from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.system.machine.operating_system import MIB

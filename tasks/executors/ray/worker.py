@@ -24,11 +24,11 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.errors import ModelFailed, RayNodeDiffers, UserError
 from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.run_files import PART_BYTES, FilePart
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.runs.worker.batch import Item, Job, RunError
+from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.tasks.executors.heartbeats import simulate_with_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log

@@ -23,12 +23,6 @@ from quorumlab.tasks.mlflow.additions import (
     additions_to,
     tags_to_update,
 )
-from quorumlab.tasks.mlflow.client import (
-    mlflow_client,
-    optional_files,
-    search_runs,
-    unless_forbidden,
-)
 from quorumlab.tasks.mlflow.completion import (
     KINDS,
     PLANNED,
@@ -37,19 +31,25 @@ from quorumlab.tasks.mlflow.completion import (
     is_live,
     live_tags,
 )
-from quorumlab.tasks.mlflow.content import (
+from quorumlab.tasks.mlflow.contents.content import (
     Content,
     outline_of_point,
     outline_of_whole,
 )
-from quorumlab.tasks.mlflow.creation import end_run
-from quorumlab.tasks.mlflow.descriptions import with_error
+from quorumlab.tasks.mlflow.contents.descriptions import with_error
+from quorumlab.tasks.mlflow.contents.names import outcome_keys
 from quorumlab.tasks.mlflow.groups import follow_renames, provide_group
 from quorumlab.tasks.mlflow.list_names import listed_names, show_names
 from quorumlab.tasks.mlflow.live.tally import Tally
-from quorumlab.tasks.mlflow.names import outcome_keys
 from quorumlab.tasks.mlflow.owner import BEGAN, KIND, Owner, owner_of
 from quorumlab.tasks.mlflow.reminders import Reminder
+from quorumlab.tasks.mlflow.store.client import (
+    mlflow_client,
+    optional_files,
+    search_runs,
+    unless_forbidden,
+)
+from quorumlab.tasks.mlflow.store.creation import end_run
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient

@@ -18,8 +18,8 @@ from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, from_json
-from quorumlab.tasks.mlflow.descriptions import error_of_run
-from quorumlab.tasks.mlflow.names import first_result
+from quorumlab.tasks.mlflow.contents.descriptions import error_of_run
+from quorumlab.tasks.mlflow.contents.names import first_result
 
 
 @dataclass

@@ -21,9 +21,9 @@ from typing import Any, BinaryIO, cast
 
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.tasks.fork_servers import fork_server
 from quorumlab.tasks.mlflow.messenger import END_SECONDS, Messenger, Update
 from quorumlab.tasks.mlflow.reminders import is_written, new_reminder
+from quorumlab.tasks.processes.fork_servers import fork_server
 from quorumlab.tasks.session import LOG, ProgressListener, Session
 
 EVERY_SECONDS = 10.0

@@ -15,7 +15,7 @@ import numpy as np
 before = random.getstate(), np.random.get_state()[1].tolist(), os.listdir()
 from quorumlab import sim_core
 for module in pkgutil.walk_packages(sim_core.__path__, "quorumlab.sim_core."):
-    if module.name != "quorumlab.sim_core.ledger.migrations.env":  # a script that Alembic executes
+    if module.name != "quorumlab.sim_core.ledger.database.migrations.env":  # a script that Alembic executes
         importlib.import_module(module.name)
 after = random.getstate(), np.random.get_state()[1].tolist(), os.listdir()
 services = {"prefect", "ray", "mlflow", "hydra", "great_expectations"} & set(sys.modules)

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from quorumlab.tasks.executors.ray import shared_ray
-from quorumlab.tasks.service_processes import Service, start_time
+from quorumlab.tasks.services.service_processes import Service, start_time
 from tests.support.docs.pages import ROOT
 
 

@@ -26,14 +26,19 @@ main()
 """
 CORE = {
     "flows": "cli cli.commands config services terminal",
-    "tasks": "execution executors executors.ray history mlflow mlflow.live monitoring prefect report validation",
+    "tasks": """
+        execution executors executors.ray guards history mlflow mlflow.contents mlflow.live mlflow.store
+        monitoring prefect processes report services validation
+    """,
     "sim_core": """
         answers figures figures.charts figures.tables inference inference.sweeps
-        ledger ledger.earlier ledger.migrations methods methods.sweep model_interface
+        ledger ledger.checks ledger.database ledger.database.migrations ledger.earlier
+        ledger.stored_runs ledger.upkeep methods methods.sweep model_interface
         model_process model_process.reading model_process.startup model_process.system
         inference.uncertainty results results.means results.outcomes results.records results.series
-        runs runs.records settings settings.metrics
-        system system.folders system.machine text versions
+        runs runs.points runs.records runs.steps runs.worker settings settings.metrics
+        system system.folders system.machine text
+        versions versions.delivering versions.freezing versions.private_copy
         user_models user_models.binding user_models.binding.trials user_models.edits user_models.parameters
         user_models.process user_models.reuse user_models.running user_models.settings
     """,
@@ -44,7 +49,7 @@ OF_THE_NETWORK = {
     for name in ("", ".engine", ".engine.arrays", ".engine.entries", ".engine.plugins")
 }
 """Every ledger has tables for the network's entries, and Hydra lists the network's plug-ins."""
-MAX_MODULES = 585
+MAX_MODULES = 598
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pytest
 from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.tasks.execution.rounds import next_round
-from quorumlab.tasks.mlflow.descriptions import describe_experiment
+from quorumlab.tasks.mlflow.contents.descriptions import describe_experiment
 from tests.support.commands.inline import call, heads, run_inline
 from tests.support.own_models.scripted_model import install, scripted
 

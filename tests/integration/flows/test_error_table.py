@@ -45,9 +45,9 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
-from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.simulate import Segment, simulate
+from quorumlab.sim_core.runs.worker.batch import RunError, simulate_jobs
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.simulate_batch import load_checkpoint

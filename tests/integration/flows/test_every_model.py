@@ -14,7 +14,7 @@ from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.settings import TrackingConfig
-from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.store.client import mlflow_client
 from quorumlab.tasks.report.so_far import SoFar
 from tests.support.commands.inline import call
 

@@ -26,7 +26,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.folders.workspace_identity import provide_identity
 from quorumlab.tasks.prefect.flow_run_states import open_records, was_cancelled
-from quorumlab.tasks.service_processes import PREFECT, Service, start_time, write_services
+from quorumlab.tasks.services.service_processes import PREFECT, Service, start_time, write_services
 from quorumlab.tasks.session import ProgressListener
 from tests.support.commands.direct import unchecked_plan
 from tests.support.commands.inline import QUICK

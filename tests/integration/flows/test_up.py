@@ -10,7 +10,7 @@ import subprocess
 import httpx
 import pytest
 
-from quorumlab.tasks import service_processes
+from quorumlab.tasks.services import service_processes
 from tests.support.commands.program import PATIENCE_SECONDS, Program
 from tests.support.services.ports import free_port
 from tests.support.services.workspace_services import Services, processes_of

@@ -12,7 +12,7 @@ import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.settings import LedgerConfig, PostgresLedger, SqliteLedger

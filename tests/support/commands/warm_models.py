@@ -21,9 +21,11 @@ PRELOAD = f"""
 import ctypes, sys
 sys.modules["quorumlab_worker"] = type(sys)("quorumlab_worker")
 sys.modules["quorumlab_worker"].__path__ = [{str(process.WORKER.parent)!r}]
-import quorumlab_worker.server, quorumlab_worker.watcher
+import quorumlab_worker.serving.server, quorumlab_worker.serving.watcher
 """
-MAIN = "import sys; del sys.path[0]; sys.modules['quorumlab_worker.server'].main(sys.argv[1])"
+MAIN = (
+    "import sys; del sys.path[0]; sys.modules['quorumlab_worker.serving.server'].main(sys.argv[1])"
+)
 OF_A_MODEL = {
     "PYTHONHASHSEED": "0",
     "OMP_NUM_THREADS": "1",

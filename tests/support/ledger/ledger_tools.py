@@ -14,15 +14,15 @@ from sqlalchemy import update
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.entries import ENTRIES, KEPT, digest
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
-from quorumlab.sim_core.ledger.attempts import empty_attempts
-from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.rows import pack_records
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.stored_runs.attempts import empty_attempts
+from quorumlab.sim_core.ledger.stored_runs.rows import pack_records
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
+from quorumlab.sim_core.runs.steps.hash_chain import HASH_BYTES, block_hash, first_hash
 
 
 def open_ledger(folder: Path) -> Ledger:

@@ -18,7 +18,7 @@ from markdown_it import MarkdownIt
 from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.text.escaping import printable
-from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.store.client import mlflow_client
 from tests.support.commands.inline import call
 
 EDGES = -0.0, math.inf, -math.inf, math.nan, 1.7e308, -1.7e308, 5e-324, 1e-300, 2.0**63

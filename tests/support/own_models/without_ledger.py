@@ -9,8 +9,8 @@ from pathlib import Path
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.runs.plan import plan_runs
-from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.runs.steps.series import decode_values
 from quorumlab.sim_core.text.doubts import from_stored
 
 SEEDS = (996108454, 1553053142)

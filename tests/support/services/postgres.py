@@ -17,8 +17,8 @@ import psycopg
 from sqlalchemy import Engine, create_engine, select
 
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
-from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.rows import insert_rows
+from quorumlab.sim_core.ledger.database.engine import open_engine
+from quorumlab.sim_core.ledger.stored_runs.rows import insert_rows
 from quorumlab.sim_core.ledger.tables import BLOCKS, all_tables
 from quorumlab.sim_core.settings import PostgresLedger
 from tests.support.services.ports import free_port

@@ -12,7 +12,7 @@ from typing import Any
 import httpx
 import psutil
 
-from quorumlab.tasks.service_tokens import token_of, with_token
+from quorumlab.tasks.services.service_tokens import token_of, with_token
 from tests.support.commands.program import PATIENCE_SECONDS, Program, call_prefect
 
 ENDS = {"COMPLETED", "FAILED", "CRASHED", "CANCELLED"}

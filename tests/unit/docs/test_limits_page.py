@@ -16,14 +16,17 @@ from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_process import protocol
 from quorumlab.sim_core.model_process.checkpoints import state_file
 from quorumlab.sim_core.model_process.reading import kept_tables, report, text
-from quorumlab.sim_core.runs import designs, run_row
+from quorumlab.sim_core.runs import run_row
+from quorumlab.sim_core.runs.points import designs
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig
 from quorumlab.sim_core.settings.experiment import LimitsConfig
 from quorumlab.sim_core.settings.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABLE_ROWS
 from quorumlab.sim_core.tables import cells, formats, sizes
 from quorumlab.sim_core.text import yaml_limits
 from quorumlab.sim_core.user_models.running.outputs import MAX_ENDS
-from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
+from quorumlab.sim_core.versions import fingerprints, layout
+from quorumlab.sim_core.versions.delivering import delivery
+from quorumlab.sim_core.versions.freezing import freeze
 from tests.support.docs.pages import ROOT
 
 UNITS = {"": 1, " KiB": 2**10, " MiB": 2**20, " GiB": 2**30}

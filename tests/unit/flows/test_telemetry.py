@@ -11,8 +11,8 @@ import pytest
 from numba import njit
 from numba.extending import overload
 
-from quorumlab.sim_core.ledger.operations import Operations
-from quorumlab.sim_core.runs.watch import Watch, WatchedRuns
+from quorumlab.sim_core.ledger.database.operations import Operations
+from quorumlab.sim_core.runs.worker.watch import Watch, WatchedRuns
 from quorumlab.sim_core.settings import AlertsConfig, MonitoringConfig
 from quorumlab.tasks.monitoring.sampling import MEMORY, read_resources
 from quorumlab.tasks.monitoring.telemetry import Telemetry

@@ -13,9 +13,11 @@ from rich.console import Console
 
 from quorumlab.flows.cli.commands import inspect
 from quorumlab.sim_core import hashing
-from quorumlab.sim_core.ledger import engine, experiments, run_queries, selection, verify
-from quorumlab.sim_core.ledger import series as stored_series
-from quorumlab.sim_core.ledger.validation import finished_runs
+from quorumlab.sim_core.ledger import experiments, run_queries
+from quorumlab.sim_core.ledger.checks import selection, verify
+from quorumlab.sim_core.ledger.checks.validation import finished_runs
+from quorumlab.sim_core.ledger.database import engine
+from quorumlab.sim_core.ledger.stored_runs import series as stored_series
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.results import stored_runs
 from quorumlab.sim_core.results.series import steps
@@ -23,7 +25,7 @@ from quorumlab.sim_core.results.series import stored_series as series
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks import write_results as writing
 from quorumlab.tasks.compare import compare_points
-from quorumlab.tasks.mlflow import content
+from quorumlab.tasks.mlflow.contents import content
 from quorumlab.tasks.mlflow.job import job_of
 from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.plan import plan_experiment

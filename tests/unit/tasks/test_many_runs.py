@@ -12,7 +12,8 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.inspect import spec_of
 from quorumlab.flows.cli.commands.replay import find_run
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.ledger import engine, experiments, run_queries
+from quorumlab.sim_core.ledger import experiments, run_queries
+from quorumlab.sim_core.ledger.database import engine
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.early_failure import EarlyFailure

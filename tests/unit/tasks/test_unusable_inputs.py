@@ -6,8 +6,8 @@ from quorumlab.sim_core.errors import ConfigurationError, DataError, UserError, 
 from quorumlab.sim_core.settings.experiment import TrackingConfig
 from quorumlab.tasks.executors.ray.shared_ray import find_shared_ray
 from quorumlab.tasks.history.night_verdict import verdict_of
-from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.reminders import Reminder
+from quorumlab.tasks.mlflow.store.client import tracking_address
 from quorumlab.tasks.read_table import read_tables
 from tests.support.faults.refusals import refused
 

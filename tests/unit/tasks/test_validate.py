@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy import text
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.ledger import verify
+from quorumlab.sim_core.ledger.checks import verify
 from quorumlab.tasks.session import Session, open_session
 from quorumlab.tasks.validate import validate
 from tests.support.commands.inline import run_inline

@@ -14,7 +14,11 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
-from quorumlab.sim_core.runs.namesakes import ambiguous_length, ambiguous_name, overwritten_by
+from quorumlab.sim_core.runs.points.namesakes import (
+    ambiguous_length,
+    ambiguous_name,
+    overwritten_by,
+)
 from quorumlab.sim_core.settings import figures, outcomes
 from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError, parse_formula
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH

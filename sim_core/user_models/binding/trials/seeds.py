@@ -2,7 +2,7 @@
 
 Each trial takes a quarter of a second at most (`model_process/trials/seeds.py`). Most models need only one,
 because they seed nothing themselves. There is no trial where it would need a new interpreter. The first runs
-then show the same (`tasks/shared_seeds.py`), as they do for a seed that is set late in a run.
+then show the same (`tasks/guards/shared_seeds.py`), as they do for a seed that is set late in a run.
 """
 
 from __future__ import annotations

@@ -13,11 +13,11 @@ from sqlalchemy import text
 
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.errors import LedgerFailed
-from quorumlab.sim_core.ledger import verify
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.checks import verify
+from quorumlab.sim_core.ledger.checks.validation import changed_runs, finished_runs
+from quorumlab.sim_core.ledger.checks.verify import verify_run
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
-from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.results.series.steps import steps_frame
 from quorumlab.sim_core.results.stored_runs import run_records
@@ -28,15 +28,15 @@ from tests.support.hosts.network import wait_until
 from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows
 from tests.support.own_models.batched_walk import RandomWalk
 from tests.support.services.postgres import Postgres, copy_ledger, open_postgres
+from tests.unit.sim_core.ledger.database.test_transactions import (  # noqa: F401
+    test_slow_query_is_logged_with_its_plan_and_without_its_values,
+)
 from tests.unit.sim_core.ledger.test_condition import (  # noqa: F401
     test_missing_table_and_index_come_with_the_statements_that_make_them,
 )
 from tests.unit.sim_core.ledger.test_ledger import *  # noqa: F403
 from tests.unit.sim_core.ledger.test_queries import *  # noqa: F403
-from tests.unit.sim_core.ledger.test_retention import *  # noqa: F403
-from tests.unit.sim_core.ledger.test_transactions import (  # noqa: F401
-    test_slow_query_is_logged_with_its_plan_and_without_its_values,
-)
+from tests.unit.sim_core.ledger.upkeep.test_retention import *  # noqa: F403
 from tests.unit.tasks.test_many_results import simulated
 
 

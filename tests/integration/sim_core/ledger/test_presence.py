@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from sqlalchemy import Engine
 
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work, is_simulating, present
 from quorumlab.sim_core.settings import PostgresLedger
 from tests.support.commands.warm import start_process
@@ -21,7 +21,7 @@ AT_WORK = """
 import sys
 from pathlib import Path
 from quorumlab.sim_core.settings import PostgresLedger
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import present
 
 url = sys.argv[2]

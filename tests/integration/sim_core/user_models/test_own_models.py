@@ -17,9 +17,9 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import Segment, simulate
+from quorumlab.sim_core.runs.worker.batch import RunError, simulate_jobs
 from quorumlab.sim_core.user_models.process.request import seed_of
 from tests.support.commands.program import POLL_SECONDS, Program
 from tests.support.commands.warm import start_process

@@ -10,8 +10,8 @@ import pytest
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
-from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.runs.steps.series import decode_values
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 from tests.support.commands.projects import attempt, first_run, ran, shared_project, write
 from tests.support.own_models.measured import FILES, REPORTERS, town_by_hand

@@ -10,8 +10,8 @@ import textwrap
 import pytest
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.runs.steps.series import decode_values
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 from tests.support.commands.projects import attempt, first_run, ran, shared_project, write
 from tests.support.own_models.without_ledger import SEEDS, Project, warnings_of

@@ -221,7 +221,9 @@ def test_replay_changes_no_file_and_brings_back_a_missing_one():
 
 
 def test_large_outputs_are_kept_while_there_is_room_and_the_message_is_true(monkeypatch):
-    monkeypatch.setattr("quorumlab.sim_core.versions.delivery.MAX_LARGE_BYTES", 30 * 2**20)
+    monkeypatch.setattr(
+        "quorumlab.sim_core.versions.delivering.delivery.MAX_LARGE_BYTES", 30 * 2**20
+    )
     model = function(
         "return open(f'field-{seed}.bin', 'wb').write(b'%4d' % (seed % 999) * 5 * 2**20)"
     )

@@ -247,7 +247,7 @@ def test_private_files_are_hashed_and_not_copied(has_git):
 
 @pytest.mark.nightly
 def test_huge_folder_counts_by_what_the_model_uses(monkeypatch):
-    monkeypatch.setattr("quorumlab.sim_core.versions.freeze.MAX_FILES", 3)
+    monkeypatch.setattr("quorumlab.sim_core.versions.freezing.freeze.MAX_FILES", 3)
     write({f"other/{n}.csv": "1" for n in range(5)} | {"m.py": READ})
     model = ("m.py:f", "parameters.path=other/0.csv")
     assert "imports, names or opens" in command(*model).out
@@ -299,7 +299,7 @@ def test_clean_removes_only_the_versions_of_deleted_experiments():
 
 @pytest.mark.nightly
 def test_many_outputs_do_not_make_a_project_huge(monkeypatch):
-    monkeypatch.setattr("quorumlab.sim_core.versions.freeze.MAX_FILES", 3)
+    monkeypatch.setattr("quorumlab.sim_core.versions.freezing.freeze.MAX_FILES", 3)
     write({"unused.csv": ""})
     model = ("mkdir {seed}; echo result: 1 | tee {seed}/out", "experiment.replicates=4")
     assert [results(*model)[1] for _ in range(2)] == [0, 4]
@@ -307,7 +307,7 @@ def test_many_outputs_do_not_make_a_project_huge(monkeypatch):
 
 @pytest.mark.parametrize(("named", "written"), [("today", "today"), ("today", "monday")])
 def test_output_behind_a_link_is_no_input_of_a_huge_project(monkeypatch, named, written):
-    monkeypatch.setattr("quorumlab.sim_core.versions.freeze.MAX_FILES", 3)
+    monkeypatch.setattr("quorumlab.sim_core.versions.freezing.freeze.MAX_FILES", 3)
     script = f'ls results/{named} >/dev/null; echo 1 > "results/{written}/$1.txt"; echo result: 1'
     write({f"other/{n}.csv": "1" for n in range(5)})
     write({"results/monday/kept.txt": "", "m.sh": script})

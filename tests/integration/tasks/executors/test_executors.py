@@ -20,8 +20,8 @@ import pytest
 
 from quorumlab.flows.cli.library_errors import describe
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
-from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.worker.batch import Item, Job
 from quorumlab.sim_core.settings import ExecutorConfig, LoggingConfig
 from quorumlab.tasks.executors.open_executor import open_executor
 from quorumlab.tasks.executors.process_executor import ProcessExecutor
@@ -172,7 +172,7 @@ def test_worker_loads_no_library_that_a_run_does_not_need() -> None:
     """Such libraries take seconds and 100 MB in each worker."""
     script = """
 import sys
-from quorumlab.sim_core.runs.batch import simulate_jobs
+from quorumlab.sim_core.runs.worker.batch import simulate_jobs
 import quorumlab.tasks.executors.worker_process
 from quorumlab.sim_core.built_in.adapter.model import NETWORK
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig

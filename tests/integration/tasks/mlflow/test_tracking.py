@@ -25,7 +25,7 @@ from quorumlab.flows.cli.commands.reconcile import publish_experiments, reconcil
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.sim_core.settings import TrackingConfig
-from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.store.client import mlflow_client
 from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call
 from tests.support.ledger.ledger_tools import rechain
@@ -297,7 +297,7 @@ def test_run_that_fails_again_in_the_same_way_counts_as_published(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     failing = MagicMock(side_effect=ValueError("overflow"))
-    monkeypatch.setattr("quorumlab.sim_core.runs.batch.simulate_replicates", failing)
+    monkeypatch.setattr("quorumlab.sim_core.runs.worker.batch.simulate_replicates", failing)
     for _ in range(2):
         run(folder, "output.tables=true", "executor=inline")
     assert summary(folder)["counts"]["failed"] == 4

@@ -9,7 +9,7 @@ import pytest
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ValidationFailed
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.validation import finished_runs
+from quorumlab.sim_core.ledger.checks.validation import finished_runs
 from quorumlab.sim_core.settings.validation import OwnExpectation
 from quorumlab.tasks.validation import table_checks
 from quorumlab.tasks.validation.between_rounds import Steering

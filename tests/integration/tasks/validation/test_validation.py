@@ -14,9 +14,9 @@ from sqlalchemy import create_engine
 from sqlalchemy.engine import make_url
 
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.ledger.checks.validation import finished_runs
+from quorumlab.sim_core.ledger.checks.verify import MAX_RUNS
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation import finished_runs
-from quorumlab.sim_core.ledger.verify import MAX_RUNS
 from quorumlab.sim_core.model_interface.rules import Query, Rules
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
@@ -91,7 +91,7 @@ def test_query_that_cannot_be_asked_is_an_error(
     ledger: Ledger, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     wrong = Query("nothing", "SELECT run, step, detail FROM nowhere")
-    rules = "quorumlab.sim_core.ledger.validation.rules_of"
+    rules = "quorumlab.sim_core.ledger.checks.validation.rules_of"
     monkeypatch.setattr(rules, lambda _: Rules(queries=(wrong,)))
     with pytest.raises(QuorumlabError, match="no such table: nowhere"):
         validate_with_great_expectations(ledger, finished_runs(ledger, "e")[:1])

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Page, expect
 
-from quorumlab.tasks.service_processes import DASHBOARD, PREFECT, address_of, password_of
+from quorumlab.tasks.services.service_processes import DASHBOARD, PREFECT, address_of, password_of
 from tests.support.browser.dashboard_pages import TITLES, Dashboard
 from tests.support.browser.fixtures import serve
 from tests.support.browser.prefect_pages import Form, log_in, open_answer

@@ -5,7 +5,7 @@ from unittest.mock import patch
 import pytest
 
 from quorumlab.sim_core.errors import OwnershipLost
-from quorumlab.sim_core.ledger import claims
+from quorumlab.sim_core.ledger.stored_runs import claims
 from tests.support.faults.simulated.schedules import simulator
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.tasks.service_processes import password_of
+from quorumlab.tasks.services.service_processes import password_of
 from tests.support.browser.fixtures import serve
 from tests.support.commands.installed import install
 from tests.support.commands.program import Program

@@ -21,11 +21,11 @@ for seed in range(1, 400):
         sys.exit(print(verdict))
 sys.exit("no model has shown it")
 """
-DELIVERY, WORKER = "versions/delivery.py", "model_process"
+DELIVERY, WORKER = "versions/delivering/delivery.py", "model_process"
 FAULTS = {
     "twin streams": (f"{WORKER}/calling/seeds.py", "if is_plain or self._is_shared", "if True"),
     "deleted outside the project": (
-        "versions/checkout.py",
+        "versions/private_copy/checkout.py",
         "now = stamp_of(path)",
         "now = stamp_of(os.path.realpath(path) if was and stat.S_ISDIR(was.mode) else path)",
     ),
@@ -39,7 +39,7 @@ FAULTS = {
     "rows appended twice": (DELIVERY, "if str(path) not in run.appended:", "if True:"),
     "replay changed files": (DELIVERY, "(run.only_missing and found is not None)", "False"),
     "output truncated": (
-        f"{WORKER}/answering.py",
+        f"{WORKER}/serving/answering.py",
         "    end_program()\n",
         "    send(responses, last); os._exit(ANSWERED)\n",
     ),

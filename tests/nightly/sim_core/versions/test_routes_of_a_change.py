@@ -10,7 +10,7 @@ import pytest
 
 from quorumlab.sim_core.user_models.reuse import code_hash as reuse
 from quorumlab.sim_core.versions import use
-from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from tests.integration.sim_core.versions.test_unused_files import (
     BY_NAME,
     SCRIPT,

@@ -8,7 +8,7 @@ from mlflow import MlflowClient
 
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.settings import TrackingConfig
-from quorumlab.tasks.mlflow.client import RETRIES, mlflow_client, patiently
+from quorumlab.tasks.mlflow.store.client import RETRIES, mlflow_client, patiently
 from tests.support.commands.inline import run_inline
 
 

@@ -9,7 +9,7 @@ from alembic import command
 from mlflow.store.db.utils import _get_alembic_config
 
 from quorumlab.sim_core.settings import TrackingConfig
-from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.store.client import mlflow_client
 
 
 def revision_of(path):

@@ -33,15 +33,9 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.cli.commands import reconcile
-from quorumlab.sim_core.ledger import (
-    checkpoint_rows,
-    choice,
-    claims,
-    links,
-    retention,
-    store,
-    writer,
-)
+from quorumlab.sim_core.ledger import store, writer
+from quorumlab.sim_core.ledger.stored_runs import checkpoint_rows, choice, claims, links
+from quorumlab.sim_core.ledger.upkeep import retention
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks import publish
@@ -71,12 +65,12 @@ TESTS = {
         (
             "sim_core/ledger/test_ledger",
             "tasks/execution/test_simulate_batch",
-            "sim_core/ledger/test_retention",
+            "sim_core/ledger/upkeep/test_retention",
             "sim_core/ledger/test_writer",
         ),
     ),
     checkpoints: ("sim_core/runs/test_checkpoint",),
-    retention: ("sim_core/ledger/test_retention",),
+    retention: ("sim_core/ledger/upkeep/test_retention",),
     writer: ("sim_core/ledger/test_writer",),
     simulate_batch: ("tasks/execution/test_simulate_batch",),
     batch_segments: ("tasks/execution/test_simulate_batch",),

@@ -27,8 +27,10 @@ from rich.console import Console
 from quorumlab.flows import experiment
 from quorumlab.flows.cli.commands import reconcile
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
-from quorumlab.sim_core.ledger import access, claims, experiments, transactions, writer
+from quorumlab.sim_core.ledger import access, experiments, writer
+from quorumlab.sim_core.ledger.database import transactions
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.stored_runs import claims
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored

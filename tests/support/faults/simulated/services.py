@@ -14,9 +14,9 @@ from sqlalchemy.exc import OperationalError
 
 from quorumlab.sim_core.errors import Interrupted, MlflowAway, WorkerDied
 from quorumlab.sim_core.ledger import tables
-from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.runs.batch import Item, Job, simulate_jobs
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.runs.worker.batch import Item, Job, simulate_jobs
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.orchestrator import Orchestrator

@@ -10,8 +10,8 @@ from starlette.responses import PlainTextResponse
 
 from quorumlab.flows.services.login_gate import offering_cookie, requiring_login
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.tasks.service_processes import MLFLOW, Service, start_time, write_services
-from quorumlab.tasks.service_tokens import token_for, token_of
+from quorumlab.tasks.services.service_processes import MLFLOW, Service, start_time, write_services
+from quorumlab.tasks.services.service_tokens import token_for, token_of
 
 PASSWORD = "quorumlab:first"
 TOKEN = token_of(PASSWORD)

@@ -6,7 +6,7 @@ import pytest
 
 from quorumlab import UserError
 from quorumlab.flows.services.project_deployments import project_deployments, read_prefect_yaml
-from quorumlab.tasks.service_processes import password_of
+from quorumlab.tasks.services.service_processes import password_of
 from tests.support.commands.projects import write
 
 CLEAN = "name: a, entrypoint: quorumlab.flows.maintenance.clean, work_pool: {name: quorumlab}"

@@ -10,7 +10,7 @@ import pytest
 
 from quorumlab.flows.services.prefect_server import begin_server, is_temporary, use_server
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.tasks.service_processes import (
+from quorumlab.tasks.services.service_processes import (
     PREFECT,
     Service,
     read_services,

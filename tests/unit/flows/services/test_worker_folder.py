@@ -5,7 +5,7 @@ import tempfile
 from pathlib import Path
 
 from quorumlab.flows.services import start_stop
-from quorumlab.tasks.service_processes import DASHBOARD, MLFLOW, PREFECT, RAY, WORKER
+from quorumlab.tasks.services.service_processes import DASHBOARD, MLFLOW, PREFECT, RAY, WORKER
 
 
 def test_worker_gets_its_own_temporary_folder_only_if_the_usual_one_is_taken(tmp_path, monkeypatch):

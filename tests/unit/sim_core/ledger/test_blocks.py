@@ -29,8 +29,8 @@ from quorumlab.sim_core.built_in.engine.entries import (
     proposal_dtype,
     unpack_ballots,
 )
-from quorumlab.sim_core.ledger.rows import entry_rows, pack_records
-from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
+from quorumlab.sim_core.ledger.stored_runs.rows import entry_rows, pack_records
+from quorumlab.sim_core.runs.steps.hash_chain import Block, chain_blocks, first_hash
 
 N_VOTERS, N_FEATURES = 6, 3
 RECORDS = {kind.name: kind for kind in ENTRIES}

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from sqlalchemy import text
 
-from quorumlab.sim_core.ledger.deletion import delete_experiment
-from quorumlab.sim_core.ledger.retention import compact, damage, shorten_log, size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import missing_parts
+from quorumlab.sim_core.ledger.upkeep.deletion import delete_experiment
+from quorumlab.sim_core.ledger.upkeep.retention import compact, damage, shorten_log, size_of
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 

@@ -21,7 +21,7 @@ from quorumlab.flows.stored_settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.errors import ExperimentConflict, QuorumlabError, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.location import read_ledger_settings
+from quorumlab.sim_core.ledger.database.location import read_ledger_settings
 from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from tests.support.commands.direct import run_experiment

@@ -15,10 +15,10 @@ from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.entries import KEPT, KINDS
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost
 from quorumlab.sim_core.ledger import store
-from quorumlab.sim_core.ledger.claims import Standing
+from quorumlab.sim_core.ledger.checks.verify import verify_run
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.verify import verify_run
+from quorumlab.sim_core.ledger.stored_runs.claims import Standing
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.support.ledger.ledger_rows import CONTENT, rows_of, run_of
@@ -188,7 +188,9 @@ def test_segment_is_refused_if_the_one_before_it_is_missing(ledger, register, ma
 def test_only_the_last_checkpoints_are_kept(
     ledger, register, execute, make_spec, keep: int, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("quorumlab.sim_core.ledger.checkpoint_rows.KEPT_CHECKPOINTS", keep)
+    monkeypatch.setattr(
+        "quorumlab.sim_core.ledger.stored_runs.checkpoint_rows.KEPT_CHECKPOINTS", keep
+    )
     spec = make_spec(checkpoint_every=3)
     register(ledger, spec)
     execute(ledger, spec)

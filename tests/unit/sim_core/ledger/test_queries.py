@@ -14,7 +14,7 @@ from quorumlab.sim_core.built_in.adapter.sources import top_sources
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.rows import stream_entries
+from quorumlab.sim_core.ledger.stored_runs.rows import stream_entries
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.ledger.ledger_rows import rows_of
 
@@ -23,7 +23,7 @@ from tests.support.ledger.ledger_rows import rows_of
 def test_stream_yields_every_row_once_in_the_order_of_the_keys(
     ledger, register, execute, make_spec, rows_at_once: int, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("quorumlab.sim_core.ledger.rows.ROWS_AT_ONCE", rows_at_once)
+    monkeypatch.setattr("quorumlab.sim_core.ledger.stored_runs.rows.ROWS_AT_ONCE", rows_at_once)
     spec = make_spec(detail="all", simulation={"steps": 6})
     register(ledger, spec)
     execute(ledger, spec)
@@ -37,7 +37,7 @@ def test_stream_yields_every_row_once_in_the_order_of_the_keys(
 def test_stream_includes_rows_that_are_committed_meanwhile(
     ledger, register, make_spec, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("quorumlab.sim_core.ledger.rows.ROWS_AT_ONCE", 2)
+    monkeypatch.setattr("quorumlab.sim_core.ledger.stored_runs.rows.ROWS_AT_ONCE", 2)
     spec = make_spec()
     register(ledger, spec)
     (claim,) = ledger.claim("experiment", [spec]).claims

@@ -7,8 +7,7 @@ from contextlib import closing
 import pytest
 
 from quorumlab.sim_core.errors import LedgerFailed, UserError
-from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
+from quorumlab.sim_core.ledger.access import find_experiment, note_flow_run, opened
 from quorumlab.sim_core.ledger.row_checks import kept_kinds, model_of, readable_config
 from quorumlab.tasks.history.nights import accept_night
 from tests.support.commands.inline import run_inline

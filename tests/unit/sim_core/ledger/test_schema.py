@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.tables import HEAD
 
 

@@ -10,9 +10,9 @@ import pytest
 from sqlalchemy import text
 
 from quorumlab.sim_core.errors import OwnershipLost
-from quorumlab.sim_core.ledger.claims import Claim
+from quorumlab.sim_core.ledger.checks.verify import verify_run
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.verify import verify_run
+from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.simulate import Segment, simulate
 from tests.support.faults.simulated.machine import Clock, Machine, Process, Threads

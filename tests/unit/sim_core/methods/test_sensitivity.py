@@ -15,7 +15,7 @@ from quorumlab.sim_core.methods.sensitivity.indices import (
     sobol_indices,
     split_variance,
 )
-from quorumlab.sim_core.runs.designs import draw_unit_cube, salib_problem
+from quorumlab.sim_core.runs.points.designs import draw_unit_cube, salib_problem
 from quorumlab.sim_core.settings.design import SampledDesign
 
 Floats = NDArray[np.float64]

@@ -12,7 +12,7 @@ from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.inference.cautions import resource_cautions
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.ledger.checks.verify import verify_runs
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.entries import EntryKind
 from quorumlab.sim_core.model_interface.simulation import Progress

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
-from quorumlab.sim_core.runs import batch
-from quorumlab.sim_core.runs.batch import Job, RunError, prefix_batches, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
+from quorumlab.sim_core.runs.worker import batch
+from quorumlab.sim_core.runs.worker.batch import Job, RunError, prefix_batches, simulate_jobs
 from quorumlab.tasks.execution.schedule import Schedule
 
 MakeSpec = Callable[..., RunSpec]

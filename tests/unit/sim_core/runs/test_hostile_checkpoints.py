@@ -15,7 +15,7 @@ import zstandard
 
 from quorumlab.sim_core.built_in.adapter.model import NETWORK
 from quorumlab.sim_core.errors import CheckpointMismatch
-from quorumlab.sim_core.ledger.claims import Claim
+from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
 from quorumlab.tasks.execution.simulate_batch import load_checkpoint

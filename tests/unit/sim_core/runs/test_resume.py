@@ -11,8 +11,8 @@ import pytest
 from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
-from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.simulate import Segment, simulate
+from quorumlab.sim_core.runs.worker.batch import RunError, simulate_jobs
 
 N_STEPS = 14
 CASES: dict[str, dict[str, Any]] = {

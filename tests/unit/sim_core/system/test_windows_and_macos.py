@@ -14,15 +14,15 @@ from unittest.mock import Mock
 import pytest
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.model_process.commands import Program
+from quorumlab.sim_core.model_process.kinds.commands import Program
 from quorumlab.sim_core.system.folders.temporary import filling_whole
 from quorumlab.sim_core.system.machine import files
 from quorumlab.sim_core.system.machine.paths import sqlite_uri
-from quorumlab.sim_core.versions import copies, stamps
-from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.private_copy import copies, stamps
+from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.version import File, Version
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 
 
 @pytest.fixture

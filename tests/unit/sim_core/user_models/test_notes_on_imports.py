@@ -1,6 +1,6 @@
 import pytest
 
-from quorumlab.sim_core.model_process.late_imports import _may_set_variables
+from quorumlab.sim_core.model_process.serving.late_imports import _may_set_variables
 from quorumlab.sim_core.user_models.process import slow_import
 
 

@@ -11,13 +11,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.model_process import program_lines
 from quorumlab.sim_core.model_process.checkpoints import (
     pickling,
     relocation,
     state_file,
 )
 from quorumlab.sim_core.model_process.checkpoints.obstacles import Obstacle
+from quorumlab.sim_core.model_process.kinds import program_lines
 from quorumlab.sim_core.model_process.protocol import Unusable
 from tests.support.own_models.pickles import dumps, loads
 

@@ -7,7 +7,7 @@ import numpy as np
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorumlab.sim_core.model_process.gathering import gathered
+from quorumlab.sim_core.model_process.kinds.gathering import gathered
 from quorumlab.sim_core.user_models.process.steps import Steps, by_name, one_by_one
 
 METRICS = st.sampled_from(["a", "ab", "ab", "ab", "ba", ""]).flatmap(

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
-from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
 from tests.support.faults.refusals import refused
 

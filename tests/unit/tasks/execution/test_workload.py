@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 from quorumlab.sim_core.model_interface.evidence import Look
-from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.tasks.execution.workload import Workload
 
 

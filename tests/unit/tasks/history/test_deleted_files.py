@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from quorumlab.sim_core.ledger.deletion import Unused
+from quorumlab.sim_core.ledger.upkeep.deletion import Unused
 from quorumlab.sim_core.runs.run_files import FilePart, RunFiles
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.history.deleted_files import remove_files

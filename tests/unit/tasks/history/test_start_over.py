@@ -10,7 +10,7 @@ from quorumlab.sim_core.built_in.adapter import identity
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import present
-from quorumlab.sim_core.ledger.keep_old import keep_old
+from quorumlab.sim_core.ledger.upkeep.keep_old import keep_old
 from tests.support.commands.inline import OutcomeListener, heads, run_inline
 
 SMALL = ("experiment.replicates=1", "simulation={nodes: 4, flows_per_node: 4, steps: 4}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from quorumlab.sim_core.ledger.operations import OperationFigures
+from quorumlab.sim_core.ledger.database.operations import OperationFigures
 from quorumlab.sim_core.settings import AlertsConfig
 from quorumlab.tasks.monitoring.issues import MIN_RATES, Changes, find_issues
 

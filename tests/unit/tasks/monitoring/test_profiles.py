@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 import pytest
 
-from quorumlab.sim_core.runs.batch import Attachment, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.worker.batch import Attachment, simulate_jobs
 from quorumlab.sim_core.settings import ProfileKind
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers, with_profiler
 from tests.support.faults import fault_points

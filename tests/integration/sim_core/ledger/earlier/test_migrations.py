@@ -19,8 +19,8 @@ from sqlalchemy import MetaData, NullPool, create_engine, inspect, text
 from quorumlab.dashboard.queries import open_ledger
 from quorumlab.sim_core.errors import LedgerVersion, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.checks.verify import verify_runs
 from quorumlab.sim_core.ledger.tables import all_tables
-from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.system.machine import fault_points
 from tests.support.commands.inline import call
 from tests.support.services.postgres import open_postgres

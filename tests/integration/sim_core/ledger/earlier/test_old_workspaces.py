@@ -16,7 +16,7 @@ import quorumlab
 from quorumlab.flows.cli.commands.reconcile import Repair, repair
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.settings import TrackingConfig
-from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.store.client import mlflow_client
 from tests.integration.sim_core.ledger.earlier.environment import (
     HAS_THEIR_LIBRARIES,
     in_their_environment,

@@ -204,7 +204,7 @@ def test_extension_has_the_rows_of_an_undisturbed_run():
 @pytest.mark.nightly
 def test_tables_that_exceed_the_disk_are_refused_before_any_run(monkeypatch):
     usage = shutil.disk_usage(".")._replace(free=20_000)
-    monkeypatch.setattr("quorumlab.tasks.disk_space.shutil.disk_usage", lambda _: usage)
+    monkeypatch.setattr("quorumlab.tasks.guards.disk_space.shutil.disk_usage", lambda _: usage)
     settings = (*MODEL, "parameters.people=200", "simulation.steps=100")
     done = attempt(*settings, "collect.every=1", "experiment.name=large")
     assert done.code == 2
@@ -215,7 +215,7 @@ def test_tables_that_exceed_the_disk_are_refused_before_any_run(monkeypatch):
 
 def test_tables_that_exceed_the_disk_unless_runs_end_early_get_a_note(monkeypatch):
     usage = shutil.disk_usage(".")._replace(free=20_000)
-    monkeypatch.setattr("quorumlab.tasks.disk_space.shutil.disk_usage", lambda _: usage)
+    monkeypatch.setattr("quorumlab.tasks.guards.disk_space.shutil.disk_usage", lambda _: usage)
     done = attempt(*MODEL, "parameters.people=200", "simulation.steps=50", "--dry-run")
     assert "unless runs end early, but only 20.0 kB are free" in " ".join(done.out.split())
 

@@ -20,14 +20,14 @@ from quorumlab.flows.cli.commands.delete import delete_named
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import OwnershipLost, UserError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.checks.verify import verify_run
 from quorumlab.sim_core.ledger.experiment_locks import present
-from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.result_folder import ResultFolder
+from quorumlab.tasks.report.result_folder import ResultFolder
 from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call, run_inline
 

@@ -14,8 +14,8 @@ import pandas as pd
 import pytest
 from statsmodels.stats.multitest import multipletests
 
-from quorumlab.tasks.mlflow.client import load_mlflow
-from quorumlab.tasks.mlflow.database import TEMPLATE
+from quorumlab.tasks.mlflow.store.client import load_mlflow
+from quorumlab.tasks.mlflow.store.database import TEMPLATE
 from tests.support.commands.inline import call
 from tests.support.statistics.hall import both_tests
 

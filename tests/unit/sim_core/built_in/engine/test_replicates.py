@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
-from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate, simulate_replicates
+from quorumlab.sim_core.runs.worker.batch import RunError, simulate_jobs
 
 CASES: dict[str, dict[str, Any]] = {
     "defaults": {},

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from quorumlab.sim_core.errors import WorkspaceInUse
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.system.folders import host_lock
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from quorumlab.sim_core.model_process.forking import obstacle_to_fork, sockets
 from quorumlab.sim_core.system.machine.operating_system import memory_use, usable_processors
-from quorumlab.sim_core.versions import copies
+from quorumlab.sim_core.versions.private_copy import copies
 from quorumlab.tasks.monitoring.sampling import OTHERS, ResourceUsage
 
 

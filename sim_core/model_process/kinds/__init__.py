@@ -1,0 +1,8 @@
+"""The kinds of models. Each module describes its kind, and answers the requests for runs.
+
+    a function or class           python_model; recorded_defaults chooses the defaults that are stored
+    a script or notebook          python_script
+    a command or other program    commands; program_lines exchanges JSON with a program
+
+`gathering` sends the quick steps of any kind together.
+"""

@@ -1,0 +1,5 @@
+"""The worker's side of a batch.
+
+`batch` simulates the runs and yields their segments. `watch` reports their progress from another
+thread, and `checkpoint_parts` sends a large checkpoint to the driver.
+"""

@@ -1,0 +1,305 @@
+"""The worker's side of a batch: simulate its runs, and yield their segments and errors.
+
+A *job* is a run with the checkpoint from which it resumes, if it has one. The runs of a user's
+model are simulated one after the other. A model with very short steps, such as the built-in one,
+benefits from two optimizations, neither of which changes a result:
+
+- Replicates of one point *advance together*, in one simulation. If that raises an error, each of
+  them is tried again alone from its newest checkpoint, so that only the run with the error fails.
+- Runs that differ only in their intervention have a common *prefix*: the steps before the earlier
+  intervention. With interventions at steps 200 and 400, the second run is simulated first, and its
+  segments up to step 200 are kept (`SharedSteps`). The other run gets copies of them, and resumes
+  from their checkpoint. The copies get new hashes, because each chain starts from its own run key.
+
+A user's model passes its prefix on through the ledger instead: see `warm_ups.py`.
+The driver's side of a batch is `tasks/execution/simulate_batch.py`.
+"""
+
+from __future__ import annotations
+
+import time
+import traceback
+from collections import deque
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import chain
+from typing import Any
+
+from quorumlab.sim_core.errors import Interrupted, QuorumlabError
+from quorumlab.sim_core.model_interface.capabilities import Branching, LookAhead, OwnEntries, Sizing
+from quorumlab.sim_core.model_interface.evidence import Evidence
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.simulation import RemoteObject, Replicate
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
+from quorumlab.sim_core.runs.run_files import FilePart, parts_of
+from quorumlab.sim_core.runs.simulate import (
+    Resources,
+    RunSpec,
+    Segment,
+    simulate_replicates,
+)
+from quorumlab.sim_core.runs.steps.hash_chain import Block, chain_blocks, first_hash
+from quorumlab.sim_core.runs.steps.series import decode_values
+from quorumlab.sim_core.runs.steps.series_chain import Span, series_blocks
+from quorumlab.sim_core.runs.worker.checkpoint_parts import in_parts
+from quorumlab.sim_core.runs.worker.watch import Heartbeat, Watch, WatchedRuns
+from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.system.machine.operating_system import peak_rss_mb
+
+
+@dataclass(frozen=True)
+class RunError:
+    """A run that ended without a result, and the reason."""
+
+    run_key: str
+    message: str
+    traceback: str
+    evidence: Evidence = field(default_factory=Evidence)
+    seconds: float = 0.0
+
+
+def run_error(run_key: str, error: Exception, evidence: Evidence, seconds: float) -> RunError:
+    """Return the failure of a run. Its message says where the model stood, if it was stopped.
+
+    Args:
+        run_key: The key of the failed run.
+        error: The exception that ended the run.
+        evidence: Diagnostics of the run. Its stack, if any, becomes part of the message.
+        seconds: The run's elapsed time.
+    """
+    type_prefix = "" if isinstance(error, QuorumlabError) else f"{type(error).__name__}: "
+    first_line, *rest = f"{type_prefix}{error}".split("\n", 1)
+    message = "\n".join([first_line, *filter(None, [evidence.stack]), *rest])
+    return RunError(run_key, message, "".join(traceback.format_exception(error)), evidence, seconds)
+
+
+@dataclass(frozen=True)
+class Attachment:
+    """A file that a worker produced for a run, such as a profile. It does not affect results."""
+
+    run_key: str
+    name: str
+    content: bytes
+
+
+Item = Segment | RunError | Attachment | FilePart | Heartbeat
+"""One output of a job."""
+Job = tuple[RunSpec, bytes | None]
+"""A run and the checkpoint to resume from."""
+
+
+def simulate_jobs(
+    jobs: Sequence[Job],
+    open_remote: Callable[..., RemoteObject] | None = None,
+    clock: Callable[[], float] = time.monotonic,
+    watch: Watch | None = None,
+) -> Iterator[Segment | RunError | FilePart]:
+    """Yield the segments of several runs. A failed run does not stop the others.
+
+    Args:
+        jobs: The runs, each with the checkpoint to resume from, or None.
+        open_remote: Creates an object in another process, for partitioned simulations.
+        clock: Called at the start, after each step and at the end of each segment. It may raise
+            `Interrupted`.
+        watch: Observes the runs. Runs that it has left to other workers are skipped.
+    """
+    watch = watch or Watch()
+    jobs = [(spec.resolved(), checkpoint) for spec, checkpoint in jobs]
+    shared = SharedSteps([spec for spec, checkpoint in jobs if checkpoint is None])
+    advance = partial(_advance, shared=shared, watch=watch, open_remote=open_remote, clock=clock)
+    batches = deque(_batches(jobs))
+    while batches:
+        batches[0] = [job for job in batches[0] if watch.take(job[0].run_key)]
+        if not batches[0]:
+            batches.popleft()
+            continue
+        LookAhead.of(batches[0][0][0].model).look_ahead(_upcoming(batches), clock)
+        batch = batches.popleft()
+        remaining: list[Job] = []
+        for spec, checkpoint in batch:
+            newest_checkpoint = checkpoint
+            if checkpoint is None:
+                for segment in shared.reuse(spec):
+                    newest_checkpoint = segment.checkpoint
+                    yield segment
+            remaining.append((spec, newest_checkpoint))
+        for part in _batches(remaining):
+            yield from advance(part)
+
+
+def _upcoming(batches: Iterable[Sequence[Job]]) -> Iterator[tuple[ModelSettings, Replicate]]:
+    """Yield the next runs, until one resumes or has limits that a quick run could exceed."""
+    for spec, checkpoint in chain.from_iterable(batches):
+        if checkpoint is not None or spec.memory_mb is not None or spec.max_seconds < 1:
+            return
+        yield spec.config, Replicate(spec.seed, spec.replicate)
+
+
+def _advance(
+    batch: Sequence[Job], shared: SharedSteps, watch: Watch, **options: Any
+) -> Iterator[Segment | RunError | FilePart]:
+    """Yield the segments of a batch. If the batch fails, retry its runs one by one."""
+    newest_checkpoints = {spec.run_key: checkpoint for spec, checkpoint in batch}
+    specs, checkpoints = zip(*batch, strict=True)
+    watch.current = runs = WatchedRuns(specs)
+    try:
+        cuts = frozenset().union(*map(shared.cuts, specs))
+        for segment in simulate_replicates(
+            specs, checkpoints, cuts=cuts, start=runs.start, **options
+        ):
+            shared.keep(segment)
+            if len(batch) > 1:
+                newest_checkpoints[segment.run_key] = segment.checkpoint
+            yield from parts_of(segment)
+            yield from in_parts(segment)
+            if segment.is_last:
+                del newest_checkpoints[segment.run_key]
+            del segment  # its checkpoint may be large
+    except Interrupted:
+        raise
+    except Exception as error:  # noqa: BLE001 - reported as a RunError
+        if len(batch) == 1:
+            seconds = time.monotonic() - runs.began
+            yield run_error(specs[0].run_key, error, runs.evidence(), seconds)
+            return
+        for spec in specs:  # to find the one that fails
+            if spec.run_key in newest_checkpoints:
+                yield from _advance(
+                    [(spec, newest_checkpoints[spec.run_key])], shared, watch, **options
+                )
+    finally:
+        watch.current = None
+
+
+def _batches(jobs: Sequence[Job]) -> list[list[Job]]:
+    """Return jobs in groups that can advance together: replicates of one configuration at the same step."""
+    batches: list[tuple[RunSpec, int, list[Job]]] = []
+    for spec, checkpoint in jobs:
+        max_size = Sizing.of(spec.model).together(spec.config) if spec.partitions == 1 else 1
+        if max_size == 1:
+            batches.append((spec, 0, [(spec, checkpoint)]))
+            continue
+        template = replace(spec, run_key="", replicate=0)
+        step = 0 if checkpoint is None else next_step(checkpoint)
+        for other, batch_step, batch in batches:
+            if len(batch) < max_size and step == batch_step and template == other:
+                batch.append((spec, checkpoint))
+                break
+        else:
+            batches.append((template, step, [(spec, checkpoint)]))
+    return [batch for _, _, batch in batches]
+
+
+MAX_KEPT_BYTES = 256 << 20
+"""Size limit of the prefix cache. Segments that do not fit are simulated again."""
+
+
+def shared_steps(spec: RunSpec) -> int:
+    """Return the length of the prefix that a run can share with its group."""
+    step = Branching.of(spec.model).change_step(spec.config)
+    return spec.steps if step is None else min(spec.steps, step)
+
+
+def may_share_steps(specs: Sequence[RunSpec]) -> bool:
+    """Return whether any of the runs has an intervention, and so steps in common with others."""
+    return any(Branching.of(spec.model).change_step(spec.resolved().config) for spec in specs)
+
+
+def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
+    """Group the runs that must be in one batch to share their common prefix. See `prefix_groups`."""
+    if specs and StoredWarmUps.of(specs[0].model).stores_warm_ups:
+        return [[spec] for spec in specs]
+    return prefix_groups(specs)
+
+
+def prefix_groups(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
+    """Group runs by common prefix, in order of first appearance.
+
+    Within a group, the longest prefix comes first. A run that shares nothing has its own group.
+    """
+    if not may_share_steps(specs):
+        return [[spec] for spec in specs]
+    configs = {id(spec.config): spec for spec in specs}  # the runs of a point share one config
+    prefix_settings = {
+        key: Branching.of(spec.model).settings_before_change(spec.config).model_dump_json()
+        for key, spec in configs.items()
+    }
+    groups: dict[Hashable, list[RunSpec]] = {}
+    for spec in specs:
+        storage_options = spec.detail, spec.checkpoint_every
+        group_key = prefix_settings[id(spec.config)], spec.seed, spec.replicate, storage_options
+        groups.setdefault(group_key, []).append(spec)
+    return [sorted(group, key=shared_steps, reverse=True) for group in groups.values()]
+
+
+class SharedSteps:
+    """Cache of the prefix segments that runs have in common."""
+
+    def __init__(self, specs: Sequence[RunSpec]) -> None:
+        """Find the prefix groups among runs that start at step 0."""
+        self._kept: dict[str, list[Segment]] = {}
+        self._cuts: dict[str, frozenset[int]] = {}
+        self._budget = MAX_KEPT_BYTES
+        for group in prefix_batches(specs):
+            kept: list[Segment] = []
+            for spec in group:
+                prefix_length = shared_steps(spec)
+                others = [other for other in group if other is not spec]
+                self._cuts[spec.run_key] = frozenset(
+                    min(prefix_length, shared_steps(other)) for other in others
+                )
+                self._kept[spec.run_key] = kept
+
+    def cuts(self, spec: RunSpec) -> frozenset[int]:
+        """Return the steps at which a run's segments must end so that other runs can branch off."""
+        return self._cuts.get(spec.run_key, frozenset())
+
+    def keep(self, segment: Segment) -> None:
+        """Cache a segment if other runs need it and its run is the first of its group."""
+        key = segment.run_key
+        if segment.next_step > max(self._cuts.get(key, ()), default=0) or not segment.checkpoint:
+            return
+        kept = self._kept[key]
+        if not kept or kept[0].run_key == key:
+            self._budget -= segment.n_bytes
+            if self._budget >= 0:
+                kept.append(segment)
+
+    def reuse(self, spec: RunSpec) -> Iterator[Segment]:
+        """Yield cached segments, rehashed for this run. A run always simulates its own last segment."""
+        head = first_hash(spec.run_key)
+        prefix_length = shared_steps(spec)
+        for segment in self._kept[spec.run_key]:
+            if segment.next_step > prefix_length or segment.next_step == spec.steps:
+                return
+            reused = as_steps_of(segment, spec, head)
+            head = reused.head
+            yield reused
+
+
+def as_steps_of(segment: Segment, spec: RunSpec, head: bytes) -> Segment:
+    """Return a copy of another run's segment for this run, whose hash chain ends at `head`."""
+    blocks, head = rehashed(segment, spec.model, head)
+    checkpoint = segment.checkpoint and rebind_to_run(segment.checkpoint, spec.run_key, head)
+    return replace(
+        segment,
+        run_key=spec.run_key,
+        head=head,
+        blocks=blocks,
+        checkpoint=checkpoint,
+        is_last=False,
+        resources=Resources(0.0, 0.0, peak_rss_mb()),
+        shared=True,
+    )
+
+
+def rehashed(segment: Segment, model: Model, head: bytes) -> tuple[tuple[Block, ...], bytes]:
+    """Return the blocks and the new head of a segment when it is chained onto `head`."""
+    first = segment.first_step
+    if OwnEntries.of(model).has_series:
+        spans = [Span(first, name, decode_values(text)) for name, text in segment.series.items()]
+        return series_blocks(model, head, spans, first, segment.next_step)
+    blocks = chain_blocks(head, first, [block.digests for block in segment.blocks])
+    return blocks, blocks[-1].hash

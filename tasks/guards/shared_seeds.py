@@ -1,0 +1,98 @@
+"""Refuse an experiment whose replicates share a seed. The model says which seeds they share.
+
+1. `expect_own_seeds_ahead` asks before anything is written (`flows/launch.py`).
+2. `SeedWatch` asks while the runs arrive, for the seeds that no short trial has seen (`simulate.py`).
+3. `expect_own_seeds` asks before any results are reported, also reused ones (`validate.py`).
+
+After a refusal in 2 or 3, the experiment has failed, so the same name starts over with other settings. Its runs
+are quarantined in this experiment only, since each of them is right as a single replicate.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.model_interface.registry import load_model, stored_model
+from quorumlab.sim_core.model_interface.seeds import (
+    ENOUGH_RUNS,
+    SHARED_SEED,
+    PointSeeds,
+    SingleSeed,
+    is_factor,
+)
+from quorumlab.sim_core.results.stored_runs import seeds_of_points
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
+from quorumlab.sim_core.runs.run_row import REFUSED, State
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.tasks.session import Session
+
+
+def expect_own_seeds_ahead(config: ExperimentConfig, plan: Plan) -> None:
+    """Check that the replicates of a plan will share no seed, as far as that shows before the runs.
+
+    Raises:
+        ConfigurationError: they would.
+    """
+    stored = config.model_dump(mode="json")
+    if (of_design := shared_seed_doubt(stored)) is not None:
+        raise ConfigurationError(of_design, code=SHARED_SEED)
+    model = SingleSeed.of(load_model(config.model))
+    if not model.may_fix_seeds:
+        return
+    columns = config.uncertainty.columns()
+    # The runs of such a study have different seeds, even if a point begins with one replicate.
+    has_more = method_of(config).traits.is_adaptive or stored["design"].get("seed_per_point")
+    points = [
+        PointSeeds(
+            stored | point.settings,
+            max(len(runs), 2 if has_more else 1),
+            lambda key: key in columns or is_factor(stored, key),
+        )
+        for point, runs in zip(plan.points, plan.runs.by_point, strict=True)
+    ]
+    model.expect_own_seeds_ahead(plan.examples, points)
+
+
+def expect_own_seeds(session: Session, *, is_complete: bool) -> None:
+    """Check that the stored runs of an experiment share no seed. Call it within `refusing_shared_seeds`.
+
+    Raises:
+        ConfigurationError: they do.
+    """
+    model = SingleSeed.of(stored_model(session.config.model))
+    if model.may_fix_seeds:
+        rows = session.ledger.runs_of(session.name, begun_only=True)
+        points = seeds_of_points(session.experiment(), rows)
+        model.expect_own_seeds(points, is_complete=is_complete)
+
+
+class SeedWatch:
+    """Checks the runs whenever their number has doubled, so that all checks together stay cheap."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._due = ENOUGH_RUNS
+
+    def look(self, n_executed: int) -> None:
+        """Call `expect_own_seeds` if that is due."""
+        if n_executed >= self._due:
+            self._due = 2 * n_executed
+            expect_own_seeds(self._session, is_complete=False)
+
+
+@contextmanager
+def refusing_shared_seeds(session: Session) -> Iterator[None]:
+    """If the block refuses a shared seed, see to it that no reader takes the runs for valid."""
+    try:
+        yield
+    except ConfigurationError as error:
+        if error.code == SHARED_SEED:
+            ledger = session.ledger
+            rows = ledger.runs_of(session.name, begun_only=True)
+            ledger.quarantine(session.name, {row.id: f"{REFUSED}{error}" for row in rows})
+            ledger.set_experiment(session.name, state=State.FAILED)
+        raise

@@ -1,0 +1,1 @@
+"""What an experiment's MLflow runs hold. `content` builds it from `names`, `curves` and `descriptions`."""

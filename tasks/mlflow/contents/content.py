@@ -1,0 +1,395 @@
+"""Build the content of an experiment's MLflow runs: parameters, means, curves and provenance.
+
+A `Content` describes one MLflow run. Nothing in this module calls MLflow. `Content.subject`
+identifies the thing that the run represents, such as a particular point, and `Content.digest` is a
+hash of the data that the run shows. `runs` uses these two values to decide whether a published run
+is up to date, and if not, which run replaces it.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, TypeGuard
+
+from quorumlab.sim_core.hashing import content_hash_in_parts
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_interface.provenance import Provenance, Source
+from quorumlab.sim_core.model_interface.registry import stored_model
+from quorumlab.sim_core.results.frame import runs_frame
+from quorumlab.sim_core.results.means.intervals import Interval
+from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
+from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.results.series.steps import StepsOf
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.text.escaping import csv_lines, for_json, mlflow_keys
+from quorumlab.tasks.mlflow.contents.curves import (
+    FEW_POINTS,
+    FEWER_ROWS,
+    MAX_ROWS,
+    Thinned,
+    Value,
+    mean_curves,
+    system_metrics,
+)
+from quorumlab.tasks.mlflow.contents.descriptions import first_error, own_parameters, with_error
+from quorumlab.tasks.mlflow.contents.names import (
+    ENDINGS,
+    STARTED,
+    first_result,
+    outcome_keys,
+    settings_of,
+)
+from quorumlab.tasks.outcome import Outcome
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+LINES_AT_ONCE = 2_000
+WHOLE = "experiment"
+"""The subject of the MLflow run that represents the whole experiment."""
+UNFINISHED = "This experiment has no result yet. The values of its points are not validated."
+
+
+@dataclass(frozen=True)
+class Content:
+    """The content of an MLflow run. `curves` and `texts` are called only if the run is written.
+
+    Instances can be pickled, so that they can be sent to the publisher.
+    """
+
+    name: str
+    kind: Literal["experiment", "point", "replicate"]
+    records: Sequence[RunRecord]
+    params: Mapping[str, str]
+    metrics: Mapping[str, float]
+    tags: Mapping[str, str]
+    curves: Callable[[], list[Value]]
+    texts: Callable[[], dict[str, str]] = dict
+    """Returns the contents of small text files, by file name."""
+    folder: Path | None = None
+    """A folder whose files are uploaded."""
+    note: str = ""
+    parent: str = ""
+    """The subject of the parent run."""
+    lacks_runs: bool = False
+    """Whether some replicates have not ended. A point's `records` omit those replicates."""
+    accepts_failures: bool = False
+    """Whether the result is valid even if some runs have failed."""
+    began_ms: int | None = None
+    """The start time to show instead of the first replicate's start time.
+
+    The first replicate may have been reused from an older experiment.
+    """
+
+    @property
+    def subject(self) -> str:
+        """An identifier of the thing that the run represents.
+
+        It does not change when replicates are added or labels change.
+        """
+        key = "" if self.kind == "experiment" else self.records[0].run_id[:24]
+        return f"{self.kind} {key}".strip()
+
+    @cached_property
+    def digest(self) -> str:
+        """A hash of the content, used to find a published run that is up to date."""
+        heads = ([r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records)
+        shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
+        return content_hash_in_parts([heads, for_json(shown)])
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether all replicates have ended.
+
+        Unless failures are accepted, each replicate must also have a valid result.
+        """
+        if self.accepts_failures:
+            return not self.lacks_runs
+        return not self.lacks_runs and all(r.state == State.FINISHED for r in self.records)
+
+    @cached_property
+    def start_ms(self) -> int:
+        """The start time, which MLflow shows in the column *Created*."""
+        return self.began_ms or _start_ms(self.records)
+
+    @property
+    def end_ms(self) -> int:
+        """An end time chosen so that MLflow's duration is the total wall time of the replicates."""
+        return self.start_ms + math.ceil(1e3 * sum(r.wall_seconds for r in self.records))
+
+
+def _start_ms(records: Sequence[RunRecord]) -> int:
+    return round(1e3 * min((r.claimed_at for r in records if r.claimed_at), default=0))
+
+
+def contents_of(
+    outcome: Outcome,
+    experiment: Experiment,
+    workspace: Workspace,
+    steps_of: StepsOf,
+    *,
+    replicates: bool,
+) -> list[Content]:
+    """Return the contents of the MLflow runs: points, replicates, then the experiment itself.
+
+    Only points in which a run has ended are included.
+
+    Args:
+        outcome: The results and conclusion of the experiment.
+        experiment: The experiment's row in the ledger.
+        workspace: The workspace that holds the experiment's folder.
+        steps_of: Reads the steps of runs, for the curves.
+        replicates: Whether each replicate also gets an MLflow run.
+    """
+    results = outcome.results
+    folder = workspace.experiment(experiment.name)
+    ended: dict[int, list[RunRecord]] = {}
+    for record in results.records:
+        if record.state in ENDED:
+            ended.setdefault(record.point_index, []).append(record)
+    incomplete = {r.point_index for r in results.records if r.state not in ENDED}
+    settings = settings_of({index: records[0] for index, records in ended.items()})
+    started = {STARTED: time.strftime("%b %d %Y %H:%M:%S", time.localtime(experiment.created_at))}
+    params = {index: point_settings.params | started for index, point_settings in settings.items()}
+    source_of = _sources(experiment, workspace.folder)
+    conclusion = outcome.conclusion
+    whole = partial(
+        Content,
+        name=experiment.name,
+        kind="experiment",
+        records=results.records,
+        metrics=conclusion.metrics,
+        began_ms=round(1e3 * experiment.created_at),
+        curves=partial(_with_system_metrics, _round_curves(outcome), folder),
+        folder=folder,
+        lacks_runs=outcome.state != State.FINISHED,
+        accepts_failures=not conclusion.is_sample,
+    )
+    if not conclusion.is_sample:  # such an experiment has no means per point
+        fitted = _fitted_params(results.records[0])
+        tags = settings[0].tags | _source_tags(experiment, source_of({}))
+        return [whole(params=params[0] | fitted, tags=tags)]
+    tables = _Tables(results.records)
+    rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
+    point_curves = _Curves(steps_of, list(ended.values()), rows)
+    measured = conclusion.outcomes or results
+    keys_by_outcome = _outcome_keys(measured)
+    keys = keys_by_outcome | {
+        name: key for name, key in _metric_keys(results).items() if name not in keys_by_outcome
+    }
+    points = [
+        Content(
+            name=records[0].label,
+            kind="point",
+            records=records,
+            params=params[index],
+            metrics=flat_intervals({**measured.points[index], **results.points[index]}, keys),
+            tags=settings[index].tags
+            | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
+            parent=WHOLE,
+            curves=partial(point_curves.values, number),
+            texts=partial(tables.texts, records[0].label),
+            lacks_runs=index in incomplete,
+            note=with_error(own_parameters(params[index]), first_error(records)),
+        )
+        for number, (index, records) in enumerate(ended.items())
+    ]
+    runs = [(point, record) for point in points if replicates for record in point.records]
+    replicate_curves = _Curves(steps_of, [[record] for _, record in runs], rows)
+    nested = [
+        _replicate_content(*run, keys, partial(replicate_curves.values, n))
+        for n, run in enumerate(runs)
+    ]
+    tags = _common_items(point.tags for point in points)
+    metrics = dict.fromkeys(keys_by_outcome.values(), math.nan)  # see `names.py` for the reason
+    metrics |= conclusion.metrics
+    return [
+        *points,
+        *nested,
+        whole(params=_common_items(params.values()), tags=tags, metrics=metrics),
+    ]
+
+
+def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
+    """Return the MLflow key of each outcome, in the order in which the answer lists them."""
+    meanings = results.meanings
+    if not meanings.outcomes:
+        first = first_result(meanings.main(_metric_keys(results)), results.records[0])
+        return outcome_keys(filter(None, [first]))
+    answer_names = meanings.told(metric_names(results.records))
+    main = [name for name in answer_names if not getattr(meanings.outcome(name), "is_minor", False)]
+    return outcome_keys(main or answer_names)
+
+
+def _is_finite(value: float | None) -> TypeGuard[float]:
+    """Return whether a value can be logged. MLflow would store infinity as the largest float."""
+    return value is not None and math.isfinite(value)
+
+
+def outline_of_point(first: RunRecord) -> Content:
+    """Return the content of a point that has no results yet, given the point's first run."""
+    params = settings_of({0: first})[0].params
+    note = own_parameters(params)
+    return Content(first.label, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
+
+
+def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool) -> Content:
+    """Return the content of an experiment that has no results yet, given each point's first run."""
+    params = _common_items(
+        settings.params for settings in settings_of(dict(enumerate(firsts))).values()
+    )
+    params |= {} if is_sample else _fitted_params(firsts[0])
+    return Content(name, "experiment", firsts, params, {}, {}, list, note=UNFINISHED)
+
+
+def _fitted_params(record: RunRecord) -> dict[str, str]:
+    return dict.fromkeys(_drawn_params(record), "fitted")
+
+
+def _with_system_metrics(curves: list[Value], folder: Path) -> list[Value]:
+    return [*curves, *system_metrics(folder)]
+
+
+def _round_curves(outcome: Outcome) -> list[Value]:
+    start = _start_ms(outcome.results.records)
+    return [
+        (f"round/{name}", value, start + number, number)
+        for number, metrics in enumerate(outcome.conclusion.metrics_by_round, 1)
+        for name, value in metrics.items()
+        if not math.isinf(value)
+    ]
+
+
+def _replicate_content(
+    point: Content, record: RunRecord, keys: Mapping[str, str], curves: Callable[[], list[Value]]
+) -> Content:
+    results = record.metrics if record.state == State.FINISHED else {}
+    seed = {"seed": str(record.seed)} if record.seed_is_given else {}
+    return Content(
+        name=f"{point.name} / {record.replicate}",
+        kind="replicate",
+        records=[record],
+        params={
+            **point.params,
+            **_drawn_params(record),
+            **seed,
+            "replicate": str(record.replicate),
+        },
+        metrics={key: value for m, key in keys.items() if _is_finite(value := results.get(m))},
+        tags={**point.tags, "quorumlab.run_key": record.run_id},
+        curves=curves,
+        parent=point.subject,
+        note=with_error("", first_error([record])),
+    )
+
+
+def _drawn_params(record: RunRecord) -> dict[str, str]:
+    drawn = record.drawn or {}
+    return {key: str(drawn[name]) for name, key in mlflow_keys(drawn).items()}
+
+
+def _common_items(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
+    return dict(set.intersection(*(set(mapping.items()) for mapping in mappings)))
+
+
+def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, Any]], Source]:
+    """Return a function that maps a point's settings to the `Source` of its model's code.
+
+    The function caches its results, because most points have the same source.
+    """
+    provenance = Provenance.of(stored_model(experiment.config["model"]))
+    cached_sources: dict[str, Source] = {}
+
+    def source_of(point: Mapping[str, Any]) -> Source:
+        key = repr([point.get(name) for name in provenance.version_keys])
+        if key not in cached_sources:
+            cached_sources[key] = provenance.source_of(workspace, {**experiment.config, **point})
+        return cached_sources[key]
+
+    return source_of
+
+
+def _source_tags(experiment: Experiment, source: Source) -> dict[str, str]:
+    """Return the tags that identify the code that a point ran with."""
+    tags = {
+        "mlflow.source.type": "LOCAL",
+        "mlflow.source.name": source.name,
+        "quorumlab.model_version": source.version or experiment.environment.get("model_version"),
+    }
+    if source.commit:
+        tags["mlflow.source.git.commit"] = source.commit
+        tags["quorumlab.commit"] = source.commit  # the comparison page hides MLflow's own tags
+        tags["quorumlab.uncommitted_changes"] = json.dumps(source.has_uncommitted_changes)
+    return {key: str(value) for key, value in tags.items() if value}
+
+
+def _metric_keys(results: ExperimentResults) -> dict[str, str]:
+    """Return the MLflow key of each metric, with the main metrics first."""
+    names = dict.fromkeys([*results.main_metrics, *metric_names(results.records)])
+    distinct = (name for name in names if not results.meanings.is_copy(name, names))
+    return mlflow_keys(distinct, list(ENDINGS))
+
+
+def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
+    """Return the means and interval bounds that are finite, in MLflow's comparison order.
+
+    >>> flat_intervals({"f1": Interval(2, 0.5, 0.4, 0.6, 0.01)}, {"f1": "f1"})
+    {'f1': 0.5, 'f1_ci_low': 0.4, 'f1_ci_high': 0.6}
+    """
+    return {
+        f"{key}{ending}": value
+        for ending, part in {"": "mean", **ENDINGS}.items()
+        for name, key in keys.items()
+        if _is_finite(value := getattr(intervals[name], part))
+    }
+
+
+@dataclass(frozen=True)
+class _Tables:
+    """The rows of runs.parquet, grouped by point and computed on first use."""
+
+    records: Sequence[RunRecord]
+
+    @cached_property
+    def _table(self) -> pd.DataFrame:
+        return runs_frame(self.records)
+
+    @cached_property
+    def _rows(self) -> Mapping[Any, Any]:
+        return self._table.groupby("label", sort=False).indices
+
+    def texts(self, label: str) -> dict[str, str]:
+        rows = self._rows[label]
+        parts = list[str]()
+        for first in range(0, len(rows), LINES_AT_ONCE):
+            part = self._table.take(rows[first : first + LINES_AT_ONCE])
+            head, *lines = csv_lines({str(name): part[name].tolist() for name in part})
+            parts.append("".join(lines if parts else [head, *lines]))
+        return {"replicates.csv": "".join(parts)}
+
+
+@dataclass(frozen=True)
+class _Curves:
+    """The curves of groups of runs. All groups are read when the first curve is requested."""
+
+    steps_of: StepsOf
+    groups: Sequence[Sequence[RunRecord]]
+    rows: int
+
+    @cached_property
+    def _thinned(self) -> dict[int, Thinned]:
+        finished = list(map(runs_of_whole_points, self.groups))
+        return mean_curves(self.steps_of, finished, self.rows)
+
+    def values(self, index: int) -> list[Value]:
+        if (curves := self._thinned.get(index)) is None:
+            return []
+        return curves.values((_start_ms(self.groups[index]) + curves.steps).tolist())

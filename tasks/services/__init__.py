@@ -1,0 +1,1 @@
+"""Find the services that `quorumlab up` has started (`service_processes`), and log in (`service_tokens`)."""
