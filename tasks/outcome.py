@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.statements import Answer
 from quorumlab.sim_core.ledger.writer import QueueCounts
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.stored_runs import Execution

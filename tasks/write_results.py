@@ -46,7 +46,7 @@ from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.figures.charts.gallery import Gallery
+    from quorumlab.sim_core.answers.charts.gallery import Gallery
     from quorumlab.sim_core.figures.charts.sections import Section
 
 HIDDEN = {
@@ -299,7 +299,7 @@ def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:
 
 
 def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
-    from quorumlab.sim_core.figures.charts.gallery import main_charts, resource_curves
+    from quorumlab.sim_core.answers.charts.gallery import main_charts, resource_curves
 
     findings = outcome.conclusion
     is_main = session.config.output.plots == "main"

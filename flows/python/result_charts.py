@@ -166,7 +166,7 @@ class ResultCharts:
 
     def _chart_of(self, metric: str) -> alt.TopLevelMixin:
         """Chart a metric against the factors, or at each point if there are no factors."""
-        from quorumlab.sim_core.figures.charts.points import intervals
+        from quorumlab.sim_core.answers.charts.points import intervals
         from quorumlab.sim_core.figures.charts.theme import Colours
         from quorumlab.sim_core.figures.tables.source import Source
 

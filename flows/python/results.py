@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.flows.python.result_charts import ResultCharts
 from quorumlab.flows.python.run_data import RunData
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.sweeps.sentences import on_effect
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.bands import LEVELS
-from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.descriptive.bands import LEVELS
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.sweeps.effect import FIELDS
-from quorumlab.sim_core.inference.sweeps.sentences import on_effect
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment

@@ -27,7 +27,7 @@ from dataclasses import dataclass, field
 
 from quorumlab.flows.speed.budget import OutOfTime
 from quorumlab.flows.speed.turns import Show, take_turns
-from quorumlab.sim_core.inference.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
+from quorumlab.sim_core.inference.changes.speed import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed

@@ -35,7 +35,7 @@ from quorumlab.flows.speed.reports import Row, comparison_row, model_report
 from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
 from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed
 from quorumlab.sim_core.errors import RunFailed, UserError
-from quorumlab.sim_core.inference.speed_change import ALPHA, Verdict
+from quorumlab.sim_core.inference.changes.speed import ALPHA, Verdict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment

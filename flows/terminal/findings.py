@@ -14,8 +14,8 @@ from rich.text import Text
 from quorumlab.flows.terminal.tables import STYLES, at_a_glance, fitting_parts
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import MARKS
+from quorumlab.sim_core.answers.statements import CAUTION, Statement
 from quorumlab.sim_core.answers.tables import ReportTable
-from quorumlab.sim_core.inference.statements import CAUTION, Statement
 from quorumlab.sim_core.text.escaping import for_terminal
 
 SCREEN_LINES = 40

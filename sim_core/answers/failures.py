@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.answers.point_words import PointWords
-from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.text.causes import cause_of, last_printed_error
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import counted, shortened, without_logins
 
 MAX_CAUSES = 5

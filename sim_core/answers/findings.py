@@ -28,10 +28,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.steps import StepsOf

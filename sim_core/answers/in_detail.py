@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from quorumlab.sim_core.answers.comparisons.tables import explanations
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import comparisons_of, percentile_tables, ranking_table
 from quorumlab.sim_core.answers.tables import ReportTable
-from quorumlab.sim_core.inference.explanations import explanations
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import percent
+from quorumlab.sim_core.text.formatting import percent
 
 MAX_RANKS = 12
 MAX_GAPS = 10

@@ -9,26 +9,18 @@ from collections.abc import Iterator, Sequence
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import FEW_ROWS, MARKS
 from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.answers.terms import point_term, result_term
-from quorumlab.sim_core.inference.comparison import Comparison, most_significant
-from quorumlab.sim_core.inference.factors import points_of
-from quorumlab.sim_core.inference.formatting import (
-    distinct,
-    number_format,
-    percent,
-    plain,
-    probability,
-    some,
-)
-from quorumlab.sim_core.inference.regression import (
+from quorumlab.sim_core.inference.changes.regression import (
     OTHER_UNITS,
     Regression,
     defined,
     is_changed,
     is_worse,
 )
-from quorumlab.sim_core.inference.statements import Answer, Statement
+from quorumlab.sim_core.inference.comparison import Comparison, most_significant
+from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.measurements import is_measured
@@ -38,6 +30,14 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.expressions import parse_expression
 from quorumlab.sim_core.settings.metrics.names import own_name
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
+from quorumlab.sim_core.text.formatting import (
+    distinct,
+    number_format,
+    percent,
+    plain,
+    probability,
+    some,
+)
 from quorumlab.sim_core.text.messages import shortened
 
 MAX_METRICS = 4

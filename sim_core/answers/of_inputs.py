@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from quorumlab.sim_core.answers.answer import MAX_FINDINGS
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.further import on_inputs
+from quorumlab.sim_core.answers.statements import Answer, Statement, of_tornados, stated
 from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.inference.answer import MAX_FINDINGS
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import percent, plain
-from quorumlab.sim_core.inference.further import on_inputs
-from quorumlab.sim_core.inference.statements import Answer, Statement, of_tornados, stated
 from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
+from quorumlab.sim_core.text.formatting import percent, plain
 
 SENSITIVITY = "sensitivity.json"
 

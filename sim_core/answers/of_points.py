@@ -12,26 +12,8 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.answers.point_tables import (
-    are_numbered,
-    means_of,
-    settings_in_words,
-)
-from quorumlab.sim_core.answers.point_words import NUMBERED, PointWords
-from quorumlab.sim_core.answers.shapes_table import shapes_table
-from quorumlab.sim_core.answers.sweep_tables import effects_table, glance_at
-from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
-from quorumlab.sim_core.answers.terms import (
-    phrase,
-    point_term,
-    result_term,
-)
-from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.figures.charts.sections import Section
-from quorumlab.sim_core.inference.answer import answer_of
-from quorumlab.sim_core.inference.comparison import most_significant
-from quorumlab.sim_core.inference.explanations import (
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.tables import (
     PERCENTILE_HEADS,
     RANKING_HEADS,
     comparison_tables,
@@ -41,16 +23,34 @@ from quorumlab.sim_core.inference.explanations import (
     short_verdict,
     size_of,
 )
+from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.point_tables import (
+    are_numbered,
+    means_of,
+    settings_in_words,
+)
+from quorumlab.sim_core.answers.point_words import NUMBERED, PointWords
+from quorumlab.sim_core.answers.statements import Answer, Statement
+from quorumlab.sim_core.answers.sweeps.shapes_table import shapes_table
+from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at
+from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.answers.terms import (
+    phrase,
+    point_term,
+    result_term,
+)
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.figures.charts.sections import Section
+from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import (
     factors_of,
     factors_of_runs,
     point_results,
 )
-from quorumlab.sim_core.inference.findings import Question, Report
-from quorumlab.sim_core.inference.formatting import plain
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.store import Ledger
@@ -62,6 +62,7 @@ from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.settings.experiment import TimeConfig
 from quorumlab.sim_core.text.escaping import for_file
+from quorumlab.sim_core.text.formatting import plain
 
 if TYPE_CHECKING:  # slow to import
     from quorumlab.sim_core.figures.charts.views import Views
@@ -176,7 +177,7 @@ def findings_of_points(
         return Views(layout, Source(records, sweep, time=time or TimeConfig(), known_means=means))
 
     def charts(steps_of: StepsOf) -> Iterator[Section]:
-        from quorumlab.sim_core.figures.charts.gallery import sections  # slow
+        from quorumlab.sim_core.answers.charts.gallery import sections  # slow
 
         return sections(points, report, steps_of, views())
 

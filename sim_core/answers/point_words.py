@@ -27,6 +27,7 @@ from functools import cached_property
 from itertools import pairwise
 from typing import Any, NamedTuple
 
+from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.inference.factors import (
     Factor,
     PointResult,
@@ -35,7 +36,6 @@ from quorumlab.sim_core.inference.factors import (
     varying_factors,
     with_formulas,
 )
-from quorumlab.sim_core.inference.statements import Answer
 from quorumlab.sim_core.results.records.record import RunRecord
 
 MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")

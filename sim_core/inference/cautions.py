@@ -34,7 +34,6 @@ from quorumlab.sim_core.inference.differences import (
     Difference,
     difference_of,
 )
-from quorumlab.sim_core.inference.formatting import apart
 from quorumlab.sim_core.inference.pairing import Key, Observations, RunValues, sample
 from quorumlab.sim_core.model_interface.registry import point_names
 from quorumlab.sim_core.results.events import (
@@ -46,6 +45,7 @@ from quorumlab.sim_core.results.means.measurements import (
     resources_behind,
 )
 from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.text.formatting import apart
 
 MANY_MISSING = 0.2
 """If this share of runs is missing, every finding is withdrawn, regardless of the other runs."""

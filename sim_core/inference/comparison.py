@@ -29,13 +29,6 @@ from quorumlab.sim_core.inference.differences import (
     Difference,
     SignificanceTest,
 )
-from quorumlab.sim_core.inference.formatting import (
-    apart,
-    percent,
-    plain,
-    probability,
-    with_interval,
-)
 from quorumlab.sim_core.inference.pairing import Observations
 from quorumlab.sim_core.inference.uncertainty.ranges import Spread
 from quorumlab.sim_core.inference.verdicts import (
@@ -47,9 +40,17 @@ from quorumlab.sim_core.inference.verdicts import (
     round_up,
 )
 from quorumlab.sim_core.results.events import are_events
-from quorumlab.sim_core.results.means.intervals import with_margin, with_range
 from quorumlab.sim_core.settings.metrics.meanings import Metric
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
+from quorumlab.sim_core.text.formatting import (
+    apart,
+    percent,
+    plain,
+    probability,
+    with_interval,
+    with_margin,
+    with_range,
+)
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""The `Question` of a comparison, and the `Report` of its results. `report.py` makes a report.
+"""The `Report` of a comparison. `report.py` makes a report.
 
 A report is data, and users get it as comparison.json. Outputs show the `Findings` of
 `sim_core/answers`, which are made from the report.
@@ -6,13 +6,13 @@ A report is data, and users get it as comparison.json. Outputs show the `Finding
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.inference.bands import Bands
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison, by_p_value
+from quorumlab.sim_core.inference.descriptive.bands import Bands
 from quorumlab.sim_core.inference.differences import (
     POWER,
 )
@@ -20,7 +20,6 @@ from quorumlab.sim_core.inference.pairing import (
     LeftOut,
 )
 from quorumlab.sim_core.inference.ranking import Ranking
-from quorumlab.sim_core.inference.selection import Race, race_of
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
 from quorumlab.sim_core.inference.uncertainty.ranges import Percentile, Spread
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN, SmallestEffect
@@ -28,10 +27,6 @@ from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
 from quorumlab.sim_core.results.means.intervals import (
     Interval,
 )
-from quorumlab.sim_core.runs.points.slices import Where
-from quorumlab.sim_core.settings import ExperimentConfig
-from quorumlab.sim_core.settings.design import OneAtATimeDesign, SampledDesign, TradeOffConfig
-from quorumlab.sim_core.settings.metrics.meanings import directed
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 
 if TYPE_CHECKING:
@@ -39,87 +34,8 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.inference.tornado import Tornado
     from quorumlab.sim_core.inference.tradeoffs import TradeOff
 
-ALPHA = 0.05
-"""Default family-wise error rate."""
 FEW_POINTS = 4
 """With more points, a ranking replaces the sentences against a baseline that nobody chose."""
-
-
-@dataclass(frozen=True)
-class Question:
-    """Options of a comparison."""
-
-    baseline: str | None = None
-    """Label of a point. Defaults to the first."""
-    metrics: tuple[str, ...] = ()
-    """Defaults to the main metrics. NAME:higher or NAME:lower sets the better direction."""
-    alpha: float = ALPHA
-    """Family-wise error rate."""
-    smallest: SmallestEffect = field(default_factory=SmallestEffect)
-    race: Race | None = None
-    """The selection that decided on the number of each point's replicates."""
-    n_folds: int | None = None
-    """Number of folds, if the runs are those of a cross-validation."""
-    expects_all_seeds: bool = False
-    """Whether a seed that only one of two points has suggests a lost run."""
-    is_deterministic: bool = False
-    """Whether the user says that the model uses no randomness."""
-    over_draws: bool = False
-    """Whether to answer with ranges and chances over the draws of uncertain inputs."""
-    percentiles: tuple[float, ...] = ()
-    tradeoff: TradeOffConfig | None = None
-    one_at_a_time: tuple[str, ...] = ()
-    """The factors of `design=one_at_a_time`, or none for any other design."""
-    is_sampled: bool = False
-    """Whether a design has drawn the points."""
-    is_table: bool = False
-    """Whether the runs are another program's, whose labels are values of columns."""
-    with_bands: bool = False
-    with_effects: bool = True
-    with_verdicts: bool = True
-    """If false, no point is compared with the baseline, and only the first metric is ranked."""
-    where: Where = field(default_factory=dict)
-    """The slice to analyse. Callers of `compare` select its runs (`records_where`)."""
-
-    @classmethod
-    def of(cls, config: ExperimentConfig) -> Question:
-        """Return the question in an experiment's settings."""
-        settings = config.comparison
-        design = config.design
-        return cls(
-            baseline=settings.baseline,
-            metrics=settings.metrics,
-            alpha=settings.alpha,
-            smallest=SmallestEffect(settings.smallest_effect),
-            race=race_of(config.experiment.until, config.experiment.replicates),
-            is_deterministic=settings.deterministic,
-            over_draws=config.uncertainty.is_set,
-            percentiles=settings.percentiles,
-            tradeoff=settings.tradeoff,
-            one_at_a_time=tuple(design.factors) if isinstance(design, OneAtATimeDesign) else (),
-            is_sampled=isinstance(design, SampledDesign),
-            with_bands=config.has_bands,
-            where=settings.where,
-        )
-
-    @property
-    def leaves_outcomes_open(self) -> bool:
-        """Whether the question names no metrics, so that outcomes are to be chosen."""
-        return not self.metrics and self.race is None
-
-    def metrics_for(self, asked: Sequence[str]) -> tuple[str, ...]:
-        """Return the asked metrics, or else the question's own.
-
-        An asked metric without a direction keeps the direction that it has in this question.
-
-        >>> Question(metrics=("wait:lower", "cost:lower")).metrics_for(["wait", "cost:higher", "n"])
-        ('wait:lower', 'cost:higher', 'n')
-        """
-        known = directed(self.metrics)
-        return (
-            tuple(f"{metric}:{known[metric]}" if known.get(metric) else metric for metric in asked)
-            or self.metrics
-        )
 
 
 @dataclass(frozen=True)

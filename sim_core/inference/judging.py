@@ -38,7 +38,7 @@ from quorumlab.sim_core.inference.claims import ONLY_IF_EXACT, Caution
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import Family
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.verdicts import (
     FINDINGS,
     Verdict,

@@ -25,7 +25,6 @@ from quorumlab.sim_core.inference.claims import Claim
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import SignificanceTest
-from quorumlab.sim_core.inference.formatting import percent
 from quorumlab.sim_core.inference.pairing import Key, mean_of, values_by_point
 from quorumlab.sim_core.inference.ranking import Ranking, Standing, missing_values
 from quorumlab.sim_core.inference.uncertainty.inputs import Influence, Information, Inputs
@@ -45,6 +44,7 @@ from quorumlab.sim_core.results.means.per_draw import has_several_seeds
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings.metrics.meanings import Direction
+from quorumlab.sim_core.text.formatting import percent
 
 FEWEST_FOR_A_VERDICT = 6
 """With fewer draws, all of them agree by chance too often."""

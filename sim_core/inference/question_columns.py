@@ -16,13 +16,13 @@ from quorumlab.sim_core.inference.cautions import (
     resource_cautions,
 )
 from quorumlab.sim_core.inference.column import Column
-from quorumlab.sim_core.inference.findings import Question
 from quorumlab.sim_core.inference.pairing import (
     EndedRuns,
     Key,
     RunValues,
     values_by_point,
 )
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.results.means.intervals import (
     is_binary_metric,
 )

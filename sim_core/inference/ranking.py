@@ -44,12 +44,11 @@ from quorumlab.sim_core.inference.claims import (
 )
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import p_of_lead
-from quorumlab.sim_core.inference.formatting import apart, first_few, percent, some
 from quorumlab.sim_core.inference.pairing import mean_of, sample
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.results.events import is_constant
-from quorumlab.sim_core.results.means.intervals import with_margin
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
+from quorumlab.sim_core.text.formatting import apart, first_few, percent, some, with_margin
 
 MIN_POINTS = 3
 MAX_TESTS = 10_000

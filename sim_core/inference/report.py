@@ -38,12 +38,13 @@ from quorumlab.sim_core.inference.factors import (
     factors_of,
     points_of,
 )
-from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.judging import judged, smallest_effect_of
 from quorumlab.sim_core.inference.pairing import (
     left_out,
     values_by_point,
 )
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.question_columns import columns_of, metrics_of
 from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking, rank_points
 from quorumlab.sim_core.inference.sweeps.analysis import sweep_of

@@ -8,8 +8,8 @@ from itertools import groupby
 
 import numpy as np
 
-from quorumlab.sim_core.inference.bands import Bands, bands_of
 from quorumlab.sim_core.inference.comparison import by_p_value
+from quorumlab.sim_core.inference.descriptive.bands import Bands, bands_of
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.lengths import OPEN

@@ -10,11 +10,11 @@ import numpy as np
 from quorumlab.sim_core.inference.claims import Cautions
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import difference_of
-from quorumlab.sim_core.inference.formatting import apart
 from quorumlab.sim_core.inference.over_draws import complete_draws
 from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.skewness import SumOfMeans
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
+from quorumlab.sim_core.text.formatting import apart
 
 
 class Swing(NamedTuple):

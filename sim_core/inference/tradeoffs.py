@@ -12,7 +12,6 @@ import numpy as np
 
 from quorumlab.sim_core.inference.claims import Caution, Cautions, Claim, worded
 from quorumlab.sim_core.inference.column import Column
-from quorumlab.sim_core.inference.formatting import first_few, percent, plain, some
 from quorumlab.sim_core.inference.over_draws import complete_draws
 from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.uncertainty.frontier import (
@@ -23,7 +22,7 @@ from quorumlab.sim_core.inference.uncertainty.frontier import (
     usual_prices,
 )
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.means.intervals import to_precision
+from quorumlab.sim_core.text.formatting import first_few, percent, plain, some, to_precision
 
 MAX_DOMINATED = 2
 MAX_STEPS = 4

@@ -13,7 +13,7 @@ from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import compared
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History

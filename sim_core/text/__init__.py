@@ -8,6 +8,6 @@ ledger, and becomes `P_wait_5_` in MLflow, which allows fewer characters.
   has the rules of saved tables.
 - For writing: `escaping` has a function for each destination. `latex` does the same for papers, and
   `infinity` for infinite settings in JSON.
-- For wording: `messages` has the parts of error messages, `doubts` has warnings as values, and
-  `durations` has lengths of time.
+- For wording: `messages` has the parts of error messages, `doubts` has warnings as values,
+  `formatting` has numbers, and `durations` has lengths of time.
 """

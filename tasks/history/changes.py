@@ -10,10 +10,9 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_changes import findings_of_changes
-from quorumlab.sim_core.inference.findings import Question
-from quorumlab.sim_core.inference.formatting import some
-from quorumlab.sim_core.inference.references import Held
-from quorumlab.sim_core.inference.regression import Older, Regression, compare_versions
+from quorumlab.sim_core.inference.changes.references import Held
+from quorumlab.sim_core.inference.changes.regression import Older, Regression, compare_versions
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
@@ -32,6 +31,7 @@ from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.points.slices import Where, is_in_slice
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import shortened
 
 

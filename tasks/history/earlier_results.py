@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from quorumlab.sim_core.answers.findings import NextStep
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.progress import run_counts
 from quorumlab.sim_core.ledger.row_checks import readable_config

@@ -10,11 +10,11 @@ from pathlib import Path
 from pydantic import BaseModel, Field
 
 from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.inference.formatting import some
-from quorumlab.sim_core.inference.references import Held
-from quorumlab.sim_core.inference.regression import NO_DIRECTION, NOT_RULED_OUT
+from quorumlab.sim_core.inference.changes.references import Held
+from quorumlab.sim_core.inference.changes.regression import NO_DIRECTION, NOT_RULED_OUT
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.report.result_folder import VERDICT
 

@@ -3,7 +3,7 @@
 Each experiment is compared with the last experiment that passed or was accepted, and the verdict is
 stored as a file in the experiment's folder. A result's *reference* is the experiment with which
 that result is compared. Some results keep an older experiment as their reference (see the rule in
-`sim_core/inference/references.py`), and the verdict lists those results. The last passed or accepted
+`sim_core/inference/changes/references.py`), and the verdict lists those results. The last passed or accepted
 verdict therefore identifies every reference. If the user accepts an experiment, it becomes the
 reference for all its results. Verdicts written by earlier releases list no older references.
 
@@ -26,9 +26,14 @@ from quorumlab.sim_core.answers.point_tables import with_factor_columns
 from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.findings import Question
-from quorumlab.sim_core.inference.references import Held, held_after, replicates_to_know, undecided
-from quorumlab.sim_core.inference.regression import is_worse
+from quorumlab.sim_core.inference.changes.references import (
+    Held,
+    held_after,
+    replicates_to_know,
+    undecided,
+)
+from quorumlab.sim_core.inference.changes.regression import is_worse
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config

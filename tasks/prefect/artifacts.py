@@ -15,12 +15,12 @@ from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import percent, probability
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.doubts import UNFINISHED
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
+from quorumlab.sim_core.text.formatting import percent, probability
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome

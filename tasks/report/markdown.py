@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.inference.statements import Statement
+from quorumlab.sim_core.answers.statements import Statement
 from quorumlab.sim_core.text.escaping import for_markdown
 
 MAX_WARNINGS = 20

@@ -16,6 +16,9 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from quorumlab.sim_core.answers.comparisons.tables import (
+    explanations,
+)
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import MARKS
@@ -26,9 +29,6 @@ from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.figures.charts.browser import vega_script
 from quorumlab.sim_core.inference.differences import POWER
-from quorumlab.sim_core.inference.explanations import (
-    explanations,
-)
 from quorumlab.sim_core.inference.factors import point_results
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN
 from quorumlab.sim_core.results.records.record import RunRecord
@@ -43,7 +43,7 @@ from quorumlab.tasks.report.origin import Origin, origin_of
 from quorumlab.tasks.report.templates import FOLDER, template
 
 if TYPE_CHECKING:  # they are slow to import
-    from quorumlab.sim_core.figures.charts.gallery import Gallery
+    from quorumlab.sim_core.answers.charts.gallery import Gallery
     from quorumlab.sim_core.figures.charts.theme import Drawing
     from quorumlab.sim_core.ledger.tables import Experiment
 

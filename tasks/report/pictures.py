@@ -20,7 +20,7 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.processes.prepared_pool import PreparedPool
 
 if TYPE_CHECKING:  # they import Altair, which is slow
-    from quorumlab.sim_core.figures.charts.gallery import Gallery
+    from quorumlab.sim_core.answers.charts.gallery import Gallery
     from quorumlab.sim_core.figures.charts.sections import Section
     from quorumlab.sim_core.figures.charts.theme import Drawing, Picture
 
@@ -48,7 +48,7 @@ def write_pictures(
 
     `meanwhile` is other work of this process, which is done while the helpers draw.
     """
-    from quorumlab.sim_core.figures.charts.gallery import drawings
+    from quorumlab.sim_core.answers.charts.gallery import drawings
     from quorumlab.sim_core.figures.charts.source_data import csv_of
 
     gallery: Gallery = {}

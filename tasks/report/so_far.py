@@ -29,7 +29,7 @@ from quorumlab.tasks.report.page import ReportData, report_data, report_page
 from quorumlab.tasks.report.study_figures import StudyFigures, captions_in, draw_descriptions
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.figures.charts.gallery import Gallery
+    from quorumlab.sim_core.answers.charts.gallery import Gallery
 
 
 class SoFar:
@@ -77,7 +77,7 @@ class SoFar:
         figures = self.figures()
         pictures: Gallery = {FIGURES: figures.pictures} if figures.pictures else {}
         if not pictures and self._has_results:
-            from quorumlab.sim_core.figures.charts.gallery import main_charts, render  # slow
+            from quorumlab.sim_core.answers.charts.gallery import main_charts, render  # slow
 
             charts = self.findings.charts(partial(steps_in_parts, self._ledger))
             pictures = render(charts if self._has_ended else main_charts(charts))

@@ -8,7 +8,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.inference.formatting import percent, plain
+from quorumlab.sim_core.text.formatting import percent, plain
 from quorumlab.sim_core.text.math_titles import as_plain
 
 if TYPE_CHECKING:  # it is slow to import

@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 import quorumlab
 from quorumlab.flows.speed.benchmarks import workloads
-from quorumlab.sim_core.inference.speed_change import change_of
+from quorumlab.sim_core.inference.changes.speed import change_of
 
 PR_SET_CHILD_SUBREAPER = 36
 TINY = ("--model", "workloads.py:queue", "parameters.speed=1.2,1.5", "experiment.replicates=20")

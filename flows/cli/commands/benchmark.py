@@ -26,7 +26,7 @@ from quorumlab.flows.speed.benchmarks.reports import (
     read_baseline,
     trend,
 )
-from quorumlab.sim_core.inference.speed_change import Verdict
+from quorumlab.sim_core.inference.changes.speed import Verdict
 from quorumlab.sim_core.settings import TrackingConfig
 
 

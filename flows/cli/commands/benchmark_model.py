@@ -31,8 +31,8 @@ from quorumlab.flows.speed.versions import (
 from quorumlab.flows.speed.words import seconds_in_words
 from quorumlab.flows.terminal.activity import showing_activity
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.speed_change import Verdict
-from quorumlab.sim_core.inference.speed_growth import growth_of
+from quorumlab.sim_core.inference.changes.speed import Verdict
+from quorumlab.sim_core.inference.changes.speed_growth import growth_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.text.escaping import for_terminal

@@ -16,7 +16,8 @@ from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.answers.in_detail import in_detail
 from quorumlab.sim_core.answers.of_points import compared
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.progress import model_versions
@@ -196,7 +197,7 @@ def compare_experiments(
         console.print(opening, style="dim", markup=False)
     show_findings(in_detail(page), console, title)
     if html_file is not None:
-        from quorumlab.sim_core.figures.charts.gallery import render
+        from quorumlab.sim_core.answers.charts.gallery import render  # slow
         from quorumlab.tasks.report.page import ReportData, write_report
 
         pictures = render(page.charts(partial(steps_in_parts, ledger)))

@@ -12,9 +12,9 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.compare import parse_smallest, with_tables
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.findings import Question, Report
-from quorumlab.sim_core.inference.formatting import some
-from quorumlab.sim_core.inference.regression import same_points
+from quorumlab.sim_core.inference.changes.regression import same_points
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
@@ -26,6 +26,7 @@ from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.metrics.meanings import directed
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.tasks.history.before_and_now import draw_changes
 from quorumlab.tasks.history.changes import changes_since, has_design

@@ -17,7 +17,8 @@ from quorumlab.sim_core.answers.in_detail import in_detail
 from quorumlab.sim_core.answers.of_points import findings_of_points, of_slice
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.inference.claims import ONLY_IF_EXACT
-from quorumlab.sim_core.inference.findings import ALPHA, Question, Report
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import ALPHA, Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.records.record import records_where
 from quorumlab.sim_core.runs.points.slices import Where
@@ -139,7 +140,7 @@ def _filter_runs(table: TableResults, where: Where) -> TableResults:
 def _write_page(
     source: str, table: TableResults, findings: Findings, notes: Sequence[str], file: Path
 ) -> None:
-    from quorumlab.sim_core.figures.charts.gallery import render  # slow
+    from quorumlab.sim_core.answers.charts.gallery import render  # slow
     from quorumlab.tasks.report.page import ReportData, write_report
 
     pictures = render(findings.charts(lambda _: ()))

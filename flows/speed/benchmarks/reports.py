@@ -13,7 +13,7 @@ import pandas as pd
 
 from quorumlab.flows.speed.benchmarks.measuring import Case
 from quorumlab.sim_core.errors import DataError, UserError
-from quorumlab.sim_core.inference.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
+from quorumlab.sim_core.inference.changes.speed import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import csv_text, for_json
 

@@ -12,7 +12,7 @@ import pyarrow as pa
 from quorumlab.sim_core.figures.charts.theme import Colours
 from quorumlab.sim_core.figures.colours import PALETTE
 from quorumlab.sim_core.figures.tables.axes import drawable
-from quorumlab.sim_core.inference.estimates import percentiles_of
+from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.tables.run_tables import RunTables
 from quorumlab.sim_core.results.tables.table_metrics import groups_in, is_number, last_rows

@@ -31,8 +31,8 @@ from quorumlab.sim_core.figures.charts.view_parts import (
 from quorumlab.sim_core.figures.colours import BLACK, REST, palette
 from quorumlab.sim_core.figures.tables.axes import Axis
 from quorumlab.sim_core.figures.tables.table import FigureTable
-from quorumlab.sim_core.inference.formatting import number_format
 from quorumlab.sim_core.settings.figures import STEP
+from quorumlab.sim_core.text.formatting import number_format
 from quorumlab.sim_core.text.math_titles import as_plain
 
 MAX_BOX_WIDTH = 36

@@ -21,10 +21,10 @@ from quorumlab.sim_core.figures.charts.views import View, Views
 from quorumlab.sim_core.figures.tables.arrangement import arrange
 from quorumlab.sim_core.figures.tables.axes import in_words
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
-from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.settings.metrics.outcomes import Statistic
 from quorumlab.sim_core.text.escaping import printable
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.math_titles import as_plain
 
 SIZE = (240, 180)

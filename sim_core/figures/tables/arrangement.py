@@ -22,10 +22,10 @@ import numpy as np
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes, varying_axes
 from quorumlab.sim_core.runs.points.slices import in_words
+from quorumlab.sim_core.text.formatting import some
 
 MAX_PANELS = 12
 """The maximum number of values of one facet."""

@@ -18,7 +18,6 @@ from typing import NamedTuple
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.roles import Settings, cells_of, is_part, layout_with
 from quorumlab.sim_core.inference.factors import Factor, PointResult
-from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import (
@@ -29,6 +28,7 @@ from quorumlab.sim_core.runs.points.slices import (
     selected,
 )
 from quorumlab.sim_core.settings.figures import Figure
+from quorumlab.sim_core.text.formatting import some
 
 
 class Controls(NamedTuple):

@@ -20,8 +20,8 @@ from quorumlab.sim_core.figures.tables.marks import ZERO_CONTROL, Subject, runs_
 from quorumlab.sim_core.figures.tables.table import FigureTable
 from quorumlab.sim_core.figures.tables.values import values_of
 from quorumlab.sim_core.figures.tables.wording import values_axis
-from quorumlab.sim_core.inference.estimates import percentiles_of
-from quorumlab.sim_core.inference.ratios import divided
+from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
+from quorumlab.sim_core.inference.descriptive.ratios import divided
 from quorumlab.sim_core.results.events import Values
 
 WHISKER = 1.5

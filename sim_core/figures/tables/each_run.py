@@ -28,7 +28,7 @@ from quorumlab.sim_core.figures.tables.table import (
     extreme_steps,
     steps_per_curve,
 )
-from quorumlab.sim_core.inference.ratios import divided
+from quorumlab.sim_core.inference.descriptive.ratios import divided
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.records.record import RunRecord

@@ -23,7 +23,7 @@ from quorumlab.sim_core.figures.tables.controls import Controls
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import Entry
 from quorumlab.sim_core.figures.tables.values import formula_of
-from quorumlab.sim_core.inference.estimates import Estimate
+from quorumlab.sim_core.inference.descriptive.estimates import Estimate
 from quorumlab.sim_core.inference.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.outcomes.formulas import setting_of

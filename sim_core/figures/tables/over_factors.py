@@ -33,12 +33,12 @@ from quorumlab.sim_core.figures.tables.point_means import (
 )
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable, Kind
 from quorumlab.sim_core.figures.tables.wording import values_axis, with_asked_ends
-from quorumlab.sim_core.inference.formatting import plain
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes
 from quorumlab.sim_core.inference.sweeps.scattered import bins_of
 from quorumlab.sim_core.inference.sweeps.surface import spans_powers_of_ten
 from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.text.formatting import plain
 
 MAX_DOTS = 2_000
 """The maximum number of single runs or points in one chart."""

@@ -42,7 +42,6 @@ from quorumlab.sim_core.figures.tables.table import (
 )
 from quorumlab.sim_core.figures.tables.values import formula_of, is_fixed_setting
 from quorumlab.sim_core.figures.tables.wording import values_axis, with_asked_ends
-from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.stored_bands import MAX_VALUES
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
@@ -55,6 +54,7 @@ from quorumlab.sim_core.results.series.curves import CARRIED
 from quorumlab.sim_core.results.series.steps import without_settings
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.names import COLUMNS
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 
 MAX_STEPS = 5_000

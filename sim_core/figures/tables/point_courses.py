@@ -30,9 +30,9 @@ from quorumlab.sim_core.figures.tables.marks import (
     settings_of,
 )
 from quorumlab.sim_core.figures.tables.values import evaluated
-from quorumlab.sim_core.inference.bands import LEVELS
-from quorumlab.sim_core.inference.estimates import Estimate, percentiles_of, relative
-from quorumlab.sim_core.inference.ratios import Pairs, divided, ratios_of
+from quorumlab.sim_core.inference.descriptive.bands import LEVELS
+from quorumlab.sim_core.inference.descriptive.estimates import Estimate, percentiles_of, relative
+from quorumlab.sim_core.inference.descriptive.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
 from quorumlab.sim_core.results.means.per_draw import has_several_seeds

@@ -20,8 +20,8 @@ from quorumlab.sim_core.figures.tables.marks import UNBOUNDED, ZERO_CONTROL, Sub
 from quorumlab.sim_core.figures.tables.table import Entry
 from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, values_of
 from quorumlab.sim_core.figures.tables.wording import values_axis
-from quorumlab.sim_core.inference.estimates import relative
-from quorumlab.sim_core.inference.ratios import Pairs, divided, ratios_of
+from quorumlab.sim_core.inference.descriptive.estimates import relative
+from quorumlab.sim_core.inference.descriptive.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Interval, Samples
 from quorumlab.sim_core.results.means.measurements import per_measurement

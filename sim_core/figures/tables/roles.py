@@ -24,7 +24,6 @@ from quorumlab.sim_core.figures.tables.arrangement import (
     arrange,
 )
 from quorumlab.sim_core.inference.factors import Factor, PointResult, varying_factors
-from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import (
@@ -38,6 +37,7 @@ from quorumlab.sim_core.runs.points.slices import (
     selected,
 )
 from quorumlab.sim_core.settings.figures import STEP, Figure
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known, similar_names
 
 POINT = "point"

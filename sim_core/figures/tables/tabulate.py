@@ -23,8 +23,7 @@ from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
 from quorumlab.sim_core.figures.tables.wording import titled_arrangement, with_words
 from quorumlab.sim_core.figures.words import ROLES
-from quorumlab.sim_core.inference.estimates import Estimate
-from quorumlab.sim_core.inference.formatting import some
+from quorumlab.sim_core.inference.descriptive.estimates import Estimate
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.results.outcomes.formulas import is_numeric_setting
 from quorumlab.sim_core.results.outcomes.unreached import with_unreached_as_infinite
@@ -33,6 +32,7 @@ from quorumlab.sim_core.results.series.curves import series_behind
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.runs.points.slices import factor_names, selected
 from quorumlab.sim_core.settings.figures import STEP, Figure
+from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 
 

@@ -20,7 +20,6 @@ import numpy as np
 from quorumlab.sim_core.inference.claims import Caution
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import EQUAL_OUTCOMES, holm_with_priority
-from quorumlab.sim_core.inference.formatting import some
 from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.sweeps.effect import (
     Block,
@@ -37,6 +36,7 @@ from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.results.events import is_constant
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.outcomes import Statistic
+from quorumlab.sim_core.text.formatting import some
 
 MAX_REGRESSIONS = 10
 

@@ -10,7 +10,6 @@ import numpy as np
 from scipy.special import ndtr
 from scipy.stats import rankdata
 
-from quorumlab.sim_core.inference.formatting import percent, plain, some
 from quorumlab.sim_core.methods.calibration import approximate
 from quorumlab.sim_core.methods.calibration.findings import short
 from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
@@ -19,6 +18,7 @@ from quorumlab.sim_core.methods.calibration.sampler import FEWEST_DRAWS, Posteri
 from quorumlab.sim_core.methods.calibration.weights import Array, Indices, have_values
 from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.formatting import percent, plain, some
 
 RARE = 0.002
 """A pattern that the fit itself produces less often is taken for a misfit."""

@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from quorumlab.sim_core.inference.formatting import digits_of, percent, plain, some
 from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.formatting import digits_of, percent, plain, some
 
 HEADS = ("parameter", "mean", "95 % interval", "prior's 95 % range")
 

@@ -6,7 +6,7 @@ from collections.abc import Generator, Sequence
 from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.inference.statements import Answer, Statement
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.methods.base import STEPS, Method, Traits
 from quorumlab.sim_core.methods.calibration.priors import first_draw
 from quorumlab.sim_core.methods.calibration.wording import CALIBRATION, POSTERIOR, findings_of_fit

@@ -16,7 +16,6 @@ from collections.abc import Generator, Sequence
 import numpy as np
 
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
-from quorumlab.sim_core.inference.formatting import plain
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.calibration.fit import Batch, Fit, lacks_randomness
 from quorumlab.sim_core.methods.calibration.stored import (
@@ -31,6 +30,7 @@ from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.calibrate import N_TRIAL_RUNS
+from quorumlab.sim_core.text.formatting import plain
 
 NO_RANDOMNESS = (
     "calibrate.noise: the model's values are not random, so without a noise model the posterior would "

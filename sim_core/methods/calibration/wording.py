@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from quorumlab.sim_core.answers.findings import Findings, NextStep
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.answers.terms import (
     factor_term,
     result_term,
 )
 from quorumlab.sim_core.figures.charts.sections import Section
-from quorumlab.sim_core.inference.formatting import plain
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.calibration.findings import (
     HEADS,
     Calibration,
@@ -25,6 +24,7 @@ from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import Cited, Sentence, factors_in_words, span_of
 from quorumlab.sim_core.text.escaping import csv_lines, mlflow_keys
+from quorumlab.sim_core.text.formatting import plain
 from quorumlab.sim_core.text.messages import joined
 
 CALIBRATION = "calibration.json"

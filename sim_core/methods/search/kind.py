@@ -8,7 +8,7 @@ from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.methods.chosen_points import ChosenPointsContinuation, ChosenPointsPlanner
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.history import History

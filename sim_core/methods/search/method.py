@@ -8,9 +8,9 @@ from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_points import findings_of_points
+from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.figures.charts.sections import Section
-from quorumlab.sim_core.inference.statements import Answer
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.search.points import Search

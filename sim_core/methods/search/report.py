@@ -7,8 +7,8 @@ from dataclasses import asdict, dataclass, replace
 from operator import attrgetter
 from typing import Any
 
-from quorumlab.sim_core.inference.findings import Question, Report
-from quorumlab.sim_core.inference.formatting import plain
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict
 from quorumlab.sim_core.methods.search.trials import (
@@ -29,6 +29,7 @@ from quorumlab.sim_core.results.records.chance import uses_no_randomness
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import under_own_names
+from quorumlab.sim_core.text.formatting import plain
 from quorumlab.sim_core.text.messages import counted
 
 MIN_FRESH = 5

@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.inference.formatting import plain
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
 from quorumlab.sim_core.results.means.intervals import Interval, interval, is_binary_metric
@@ -16,6 +15,7 @@ from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metric_settings import CONSTRAINT
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
+from quorumlab.sim_core.text.formatting import plain
 from quorumlab.sim_core.text.messages import shown
 
 Row = tuple[Any, ...]

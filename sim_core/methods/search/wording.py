@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from quorumlab.sim_core.answers.point_tables import settings_in_words
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.answers.terms import (
     factor_term,
@@ -12,8 +13,6 @@ from quorumlab.sim_core.answers.terms import (
     value_term,
 )
 from quorumlab.sim_core.inference.factors import Factor, factors_of_runs
-from quorumlab.sim_core.inference.formatting import plain
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.search.report import Optimisation, verdict
 from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
@@ -22,6 +21,7 @@ from quorumlab.sim_core.results.means.intervals import in_words
 from quorumlab.sim_core.runs.points.point_values import plain_name
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import Cited, Sentence, factors_in_words
+from quorumlab.sim_core.text.formatting import plain
 from quorumlab.sim_core.text.messages import counted, joined
 
 MAX_ROWS = 10

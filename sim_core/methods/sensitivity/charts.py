@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import altair as alt
 import pandas as pd
 
-from quorumlab.sim_core.figures.charts.gallery import MAX_METRICS
+from quorumlab.sim_core.answers.charts.gallery import MAX_METRICS
 from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.figures.charts.theme import INK
 from quorumlab.sim_core.figures.colours import BLUE, SKY

@@ -8,7 +8,7 @@ from dataclasses import replace
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_inputs import SENSITIVITY
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.methods.planner import Planner

@@ -9,7 +9,7 @@ from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.of_inputs import SENSITIVITY
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.charts.sections import Section
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod

@@ -12,7 +12,6 @@ from typing import Any
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.inference.formatting import plain
 from quorumlab.sim_core.ledger.earlier.rounding import as_released
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -33,6 +32,7 @@ from quorumlab.sim_core.runs.points.designs import Design, make_design
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.design import SampledDesign
 from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.text.formatting import plain
 from quorumlab.sim_core.text.messages import listed
 
 Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]

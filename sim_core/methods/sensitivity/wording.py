@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.answers.terms import (
     factor_term,
     phrase,
     result_term,
 )
-from quorumlab.sim_core.inference.formatting import percent, plain, some
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.sensitivity.stored import (
     HEADINGS,
     Sensitivity,
@@ -22,6 +21,7 @@ from quorumlab.sim_core.methods.sensitivity.stored import (
     withheld,
 )
 from quorumlab.sim_core.settings.prose import Cited, Sentence
+from quorumlab.sim_core.text.formatting import percent, plain, some
 
 MAX_METRICS = 4
 MAX_FACTORS = 4

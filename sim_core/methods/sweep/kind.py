@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from quorumlab.sim_core.answers.of_points import FEW_ROWS
 from quorumlab.sim_core.answers.point_tables import main_means
-from quorumlab.sim_core.answers.sweep_tables import glance_at
+from quorumlab.sim_core.answers.sweeps.tables import glance_at
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.inference.factors import points_of
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import effects_alone
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.methods.continuation import Continuation

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.findings import Charts, Findings, NextStep
 from quorumlab.sim_core.answers.of_points import (
     compared,
@@ -14,11 +15,11 @@ from quorumlab.sim_core.answers.of_points import (
     of_slice,
 )
 from quorumlab.sim_core.answers.point_tables import main_means
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.figures.charts.sections import Section
-from quorumlab.sim_core.inference.answer import answer_of
-from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.closer import closer_look

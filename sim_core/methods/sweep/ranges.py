@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from quorumlab.sim_core.answers.point_tables import settings_in_words
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.inference.factors import factors_of_runs
-from quorumlab.sim_core.inference.formatting import percent, plain
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.inference.uncertainty.inputs import Inputs
 from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
 from quorumlab.sim_core.results.results import ExperimentResults
+from quorumlab.sim_core.text.formatting import percent, plain
 
 
 def ranges_of(results: ExperimentResults, metrics: Sequence[str]) -> Answer:

@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from quorumlab.sim_core.answers.sweeps.sentences import on_response
 from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import percent
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
-from quorumlab.sim_core.inference.sweeps.sentences import on_response
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import SampledDesign
@@ -23,6 +22,7 @@ from quorumlab.sim_core.settings.prose import (
     span_of,
     values_as_text,
 )
+from quorumlab.sim_core.text.formatting import percent
 from quorumlab.sim_core.text.messages import MAX_NAMED, joined
 
 SAMPLES = {

@@ -21,14 +21,15 @@ from quorumlab.sim_core.results.records.metric_columns import RunMetrics
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
+from quorumlab.sim_core.text.formatting import (
+    LARGEST_PLAIN,
+    MAX_DIGITS,
+    ROUNDING,
+    SMALLEST_PLAIN,
+    with_range,
+)
 
 CONFIDENCE = 0.95
-ROUNDING = 1e-9
-"""A half-width below this fraction of the mean is treated as rounding error."""
-MAX_DIGITS = 8
-# Numbers outside this range are written with an exponent.
-SMALLEST_PLAIN = 1e-6
-LARGEST_PLAIN = 1e15
 
 
 @dataclass(frozen=True)
@@ -148,61 +149,6 @@ def in_words(found: Interval | None) -> str:
     if abs(found.ci_high - found.mean - half_width) > ROUNDING * size:
         return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
     return f"{text} ± {half_width:,.{digits}f}"
-
-
-def with_range(mean: float, low: float, high: float, margin: float | None = None) -> str:
-    """Return a mean ± its margin of error, and its range.
-
-    Args:
-        mean: The mean.
-        low: The lower end of the range.
-        high: The upper end of the range.
-        margin: The mean's margin of error, if known.
-
-    >>> with_range(1234.5, 987.6, 1500.1, 26.1), with_range(0.5, 0.41234, 0.6), with_range(3, 3, 3)
-    ('1,234 ± 26 (988 to 1,500)', '0.500 (0.412 to 0.600)', '3')
-    """
-    centre, ends = mean_and_range(mean, low, high, margin)
-    return f"{centre} ({ends})" if ends else centre
-
-
-def mean_and_range(
-    mean: float, low: float, high: float, margin: float | None = None
-) -> tuple[str, str]:
-    """Return the two parts of `with_range`: the mean with its margin, and the range.
-
-    The range has three digits. It is an empty string if its width is within rounding error.
-
-    Args:
-        mean: The mean.
-        low: The lower end of the range.
-        high: The upper end of the range.
-        margin: The mean's margin of error, if known.
-    """
-    if high - low <= ROUNDING * abs(mean):
-        return with_margin(mean, margin) or f"{mean:,.6g}", ""
-    is_plain = high - low >= SMALLEST_PLAIN and max(abs(low), abs(high)) < LARGEST_PLAIN
-    form = f",.{max(0, 2 - math.floor(math.log10(high - low)))}f" if is_plain else ".4g"
-    return with_margin(mean, margin) or f"{mean:{form}}", f"{low:{form}} to {high:{form}}"
-
-
-def with_margin(mean: float, margin: float | None) -> str:
-    """Return a mean ± its margin to two digits, or an empty string if there is no margin.
-
-    >>> with_margin(0.07661, 0.03812), with_margin(44371.2, 1560.0), with_margin(3.0, 0.0)
-    ('0.077 ± 0.038', '44,400 ± 1,600', '')
-    """
-    if margin is None or not ROUNDING * abs(mean) < margin < math.inf:
-        return ""
-    return f"{to_precision(mean, margin)} ± {to_precision(margin, margin)}"
-
-
-def to_precision(value: float, margin: float) -> str:
-    """Format a number to the precision of the first two significant digits of a margin."""
-    if margin < SMALLEST_PLAIN or max(margin, abs(value)) >= LARGEST_PLAIN:
-        return f"{value:.2g}" if value == margin else f"{value:.4g}"
-    digits = 1 - math.floor(math.log10(margin))
-    return f"{round(value, digits) + 0.0:,.{max(digits, 0)}f}"
 
 
 def mean_cell(point: Mapping[str, Interval], metric: str) -> str:

@@ -15,8 +15,8 @@ from streamlit.testing.v1 import AppTest
 
 import quorumlab
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.methods import choice
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import Round

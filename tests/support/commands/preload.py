@@ -15,7 +15,7 @@ MODULES = (
     "quorumlab.flows.prefect_flow",
     "quorumlab.sim_core.user_models.model",
     "quorumlab.sim_core.built_in.adapter.model",
-    "quorumlab.sim_core.figures.charts.gallery",
+    "quorumlab.sim_core.answers.charts.gallery",
     "alembic.command",
     "great_expectations",
     "mlflow.store.tracking.sqlalchemy_store",

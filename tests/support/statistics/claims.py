@@ -23,7 +23,7 @@ from itertools import compress
 
 import numpy as np
 
-from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.inference.sweeps.curve_claims import MovingTurn
 from quorumlab.sim_core.inference.sweeps.ranges import Range
 from quorumlab.sim_core.inference.sweeps.slices import description_of

@@ -4,7 +4,7 @@ import math
 
 import numpy as np
 
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.inference.verdicts import Verdict

@@ -14,9 +14,14 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.findings import Question
-from quorumlab.sim_core.inference.references import Held, held_after, replicates_to_know, undecided
-from quorumlab.sim_core.inference.regression import Older, compare_versions
+from quorumlab.sim_core.inference.changes.references import (
+    Held,
+    held_after,
+    replicates_to_know,
+    undecided,
+)
+from quorumlab.sim_core.inference.changes.regression import Older, compare_versions
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.results.records.record import RunRecord
 from tests.support.statistics.run_records import records
 

@@ -10,7 +10,7 @@ from itertools import product
 
 import numpy as np
 
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.outcomes.choice import with_outcomes
 from quorumlab.sim_core.results.records.courses import course_of

@@ -10,8 +10,8 @@ import pytest
 from playwright.sync_api import expect
 
 from quorumlab.dashboard import reports
+from quorumlab.sim_core.answers.charts.gallery import render
 from quorumlab.sim_core.answers.of_points import findings_of_points
-from quorumlab.sim_core.figures.charts.gallery import render
 from quorumlab.sim_core.figures.charts.of_table import Placement, draw
 from quorumlab.sim_core.figures.charts.theme import render_chart
 from quorumlab.sim_core.figures.charts.views import View

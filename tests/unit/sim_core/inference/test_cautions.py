@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.tables import explanations
 from quorumlab.sim_core.inference.differences import difference_of
-from quorumlab.sim_core.inference.explanations import explanations
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.intervals import in_words, interval

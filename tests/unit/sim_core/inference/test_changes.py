@@ -7,8 +7,8 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.answers.of_changes import findings_of_changes
-from quorumlab.sim_core.inference.findings import Question
-from quorumlab.sim_core.inference.regression import compare_versions, same_points
+from quorumlab.sim_core.inference.changes.regression import compare_versions, same_points
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.results.records.courses import course_of
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 from tests.support.statistics.hall import both_tests

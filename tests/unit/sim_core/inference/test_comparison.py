@@ -19,10 +19,10 @@ from quorumlab.sim_core.inference.differences import (
     replicates_needed,
     variance_saved,
 )
-from quorumlab.sim_core.inference.formatting import percent
 from quorumlab.sim_core.inference.verdicts import Verdict, verdict_of
 from quorumlab.sim_core.results.means.intervals import Interval, in_words
 from quorumlab.sim_core.settings.metrics.meanings import Direction
+from quorumlab.sim_core.text.formatting import percent
 from tests.support.statistics.hall import both_tests
 
 paired_difference = partial(difference_of, is_paired=True)

@@ -14,7 +14,8 @@ from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.built_in.engine.metrics import summarise
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.comparison import Comparison
-from quorumlab.sim_core.inference.findings import Question, Report
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.records.record import RunRecord

@@ -5,7 +5,7 @@ import math
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.answers.answer import answer_of
 from tests.support.statistics.claims import rates
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 

@@ -6,7 +6,7 @@ import statistics
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.inference.estimates import Estimate
+from quorumlab.sim_core.inference.descriptive.estimates import Estimate
 
 LAWS = {
     # The median, standard deviation and root mean square of each.

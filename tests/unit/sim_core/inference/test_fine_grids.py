@@ -6,7 +6,7 @@ import re
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.inference.sweeps.estimates import Estimates
 from tests.support.statistics import claims
 from tests.support.statistics.sweeps import grid, report_of, runs_of

@@ -5,8 +5,8 @@ import math
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.inference.answer import answer_of
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from tests.support.statistics.hall import both_tests
 from tests.support.statistics.run_records import records

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.tasks.history.night_verdict import Night
 from tests.support.statistics.nights import judged
 from tests.support.statistics.run_records import records

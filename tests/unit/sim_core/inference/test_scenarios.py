@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
+from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.roles import with_full_names
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.tabulate import tables_of
-from quorumlab.sim_core.inference.answer import answer_of
 from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.results.records.record import PointOrigin, records_where, settings_by_label

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.inference.differences import difference_of
 from tests.support.statistics.hall import both_tests
 from tests.support.statistics.skewed import claims

@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.inference.answer import answer_of
+from quorumlab.sim_core.answers.answer import answer_of
 from tests.support.statistics.run_records import record, records
 from tests.support.statistics.sweeps import (
     WITH_EFFECT,

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from quorumlab import load
-from quorumlab.sim_core.inference.answer import answer_of
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.means.intervals import point_intervals
 from quorumlab.sim_core.settings.metrics.meanings import Meanings

@@ -16,11 +16,11 @@ import pytest
 from PIL import Image
 from pypdf import PdfReader
 
+from quorumlab.sim_core.answers.charts.gallery import Gallery, render, resource_curves
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.figures.charts.browser import vega_script
-from quorumlab.sim_core.figures.charts.gallery import Gallery, render, resource_curves
 from quorumlab.sim_core.figures.charts.theme import render_chart
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.tasks.report.origin import Origin

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.inference.answer import answer_of
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.uncertainty.ranges import percentile_of
 from quorumlab.sim_core.inference.uncertainty.simultaneous import simultaneous_band

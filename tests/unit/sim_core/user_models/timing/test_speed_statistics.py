@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.inference.speed_change import Verdict, change_of
-from quorumlab.sim_core.inference.speed_growth import growth_of
+from quorumlab.sim_core.inference.changes.speed import Verdict, change_of
+from quorumlab.sim_core.inference.changes.speed_growth import growth_of
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.user_models.timing.findings.same_results import mismatches
 from quorumlab.sim_core.user_models.timing.findings.timings import Run, Sample, Turns

@@ -1,6 +1,6 @@
 import pytest
 
-from quorumlab.sim_core.figures.charts.gallery import OVER_STEPS, main_charts
+from quorumlab.sim_core.answers.charts.gallery import OVER_STEPS, main_charts
 
 COURSES = (OVER_STEPS, {"curve_a": 1, "curve_b": 2})
 RESULTS = ("Results", {"first": 3, "second": 4})

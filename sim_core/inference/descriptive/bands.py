@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.estimates import percentiles_of
+from quorumlab.sim_core.inference.descriptive.estimates import percentiles_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.series.spans import Spans
 from quorumlab.sim_core.settings.experiment import TimeConfig

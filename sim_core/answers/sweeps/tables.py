@@ -8,22 +8,14 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
+from quorumlab.sim_core.answers.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.answers.terms import (
     factor_term,
     phrase,
     result_term,
 )
-from quorumlab.sim_core.inference.formatting import (
-    distinct,
-    number_format,
-    percent,
-    plain,
-    probability,
-    some,
-)
 from quorumlab.sim_core.inference.pairing import mean_of
-from quorumlab.sim_core.inference.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.inference.sweeps.effect import (
     MAX_PANELS,
     FactorEffect,
@@ -33,6 +25,14 @@ from quorumlab.sim_core.inference.sweeps.effect import (
 from quorumlab.sim_core.inference.sweeps.joining import conditions_of_block
 from quorumlab.sim_core.inference.sweeps.lines import balanced_groups, varying_axes
 from quorumlab.sim_core.results.means.intervals import Interval
+from quorumlab.sim_core.text.formatting import (
+    distinct,
+    number_format,
+    percent,
+    plain,
+    probability,
+    some,
+)
 
 BAR = 24
 BLOCKS = "▁▂▃▄▅▆▇█"

@@ -14,14 +14,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.inference.formatting import distinct, some
-from quorumlab.sim_core.inference.sweeps.clauses import (
+from quorumlab.sim_core.answers.sweeps.clauses import (
     condition_in_words,
     means_in_words,
     with_source_of_means,
 )
+from quorumlab.sim_core.answers.sweeps.sentences import absence_in_words
+from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.curve_claims import (
     CurveClaim,
     FactorClaim,
@@ -29,9 +29,9 @@ from quorumlab.sim_core.inference.sweeps.curve_claims import (
 )
 from quorumlab.sim_core.inference.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.inference.sweeps.layout import Layout
-from quorumlab.sim_core.inference.sweeps.sentences import absence_in_words
 from quorumlab.sim_core.inference.sweeps.shapes import MONOTONE_SHAPES, TURNS
 from quorumlab.sim_core.inference.sweeps.slices import claims_on
+from quorumlab.sim_core.text.formatting import distinct, some
 
 MAX_OUTCOMES = 8
 MAX_FACTORS = 4

@@ -11,9 +11,9 @@ from typing import Any, NamedTuple
 
 import altair as alt
 
+from quorumlab.sim_core.answers.charts.points import evenly
 from quorumlab.sim_core.figures.charts.assembly import as_chart
 from quorumlab.sim_core.figures.charts.of_table import Placement
-from quorumlab.sim_core.figures.charts.points import evenly
 from quorumlab.sim_core.figures.charts.sections import Chart, FigureChart
 from quorumlab.sim_core.figures.charts.theme import GREY, Colours
 from quorumlab.sim_core.figures.charts.view_parts import NO_COLOUR, Spec, layer, named_colours
@@ -74,7 +74,7 @@ class DefaultCourses:
         source = replace(self.source, has_bands=True)
         tables = courses_of(source, arrange(layout, None, panels=[0]), names)
         charts: dict[str, Chart] = {}
-        from quorumlab.sim_core.figures.charts.uncertainty import difference_curves
+        from quorumlab.sim_core.answers.charts.uncertainty import difference_curves
 
         for bands in self.report.bands:
             if bands.metric in tables:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 
-from quorumlab.sim_core.inference.bands import Bands
 from quorumlab.sim_core.inference.claims import Claim
+from quorumlab.sim_core.inference.descriptive.bands import Bands
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import percent, plain
 from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
 from quorumlab.sim_core.results.series.spans import span_notes
+from quorumlab.sim_core.text.formatting import percent, plain
 
 MAX_CURVES = 3
 MAX_SPANS = 3

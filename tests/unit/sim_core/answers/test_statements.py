@@ -8,11 +8,11 @@ import pytest
 from rich.console import Console
 
 from quorumlab.flows.terminal.findings import show_findings
+from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.inference.answer import answer_of
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.answers.statements import Answer, Statement
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
-from quorumlab.sim_core.inference.statements import Answer, Statement
 from quorumlab.sim_core.settings.design import TradeOffConfig
 from tests.support.statistics.run_records import record, records
 

@@ -10,7 +10,6 @@ from collections.abc import Sequence
 import numpy as np
 
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.inference.formatting import distinct, percent, plain
 from quorumlab.sim_core.inference.sweeps.curve_claims import (
     Condition,
     CurveClaim,
@@ -28,6 +27,7 @@ from quorumlab.sim_core.inference.sweeps.shapes import (
     has_waves,
 )
 from quorumlab.sim_core.inference.sweeps.thresholds import Part, Stretch
+from quorumlab.sim_core.text.formatting import distinct, percent, plain
 
 MAX_LISTED = 4
 STRETCHES = {

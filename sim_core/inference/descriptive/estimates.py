@@ -23,7 +23,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.ratios import divided
+from quorumlab.sim_core.inference.descriptive.ratios import divided
 from quorumlab.sim_core.inference.uncertainty.ranges import percentile_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import CONFIDENCE, Samples

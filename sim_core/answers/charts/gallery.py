@@ -11,11 +11,11 @@ import numpy as np
 import pandas as pd
 from altair.utils.schemapi import debug_mode
 
+from quorumlab.sim_core.answers.charts.points import effects, intervals, standings
+from quorumlab.sim_core.answers.charts.time_courses import DefaultCourses
 from quorumlab.sim_core.figures.charts.factors import factor_charts
-from quorumlab.sim_core.figures.charts.points import effects, intervals, standings
 from quorumlab.sim_core.figures.charts.sections import Chart, Section, altair_of
 from quorumlab.sim_core.figures.charts.theme import Colours, Drawing, Picture, drawing_of, series
-from quorumlab.sim_core.figures.charts.time_courses import DefaultCourses
 from quorumlab.sim_core.figures.charts.views import Views
 from quorumlab.sim_core.figures.tables.axes import MAX_DRAWN
 from quorumlab.sim_core.figures.tables.source import Source
@@ -154,7 +154,7 @@ def _of_points(
         yield further.pop(0)  # the answer begins with the trade-off
     if report and report.tornados:
         first, *rest = report.tornados[:MAX_METRICS]
-        from quorumlab.sim_core.figures.charts.uncertainty import tornado_chart
+        from quorumlab.sim_core.answers.charts.uncertainty import tornado_chart
 
         yield "Ranking", {"tornado": tornado_chart(first)}
         yield (
@@ -180,7 +180,7 @@ def _of_points(
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:
     tradeoff = report.tradeoff
     if tradeoff is not None:
-        from quorumlab.sim_core.figures.charts.tradeoffs import chances_by_price, plane
+        from quorumlab.sim_core.answers.charts.tradeoffs import chances_by_price, plane
 
         charts = {"tradeoff": plane(tradeoff, meanings, colours)}
         if tradeoff.chances:
@@ -189,7 +189,7 @@ def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> It
     if report.uncertainty is not None:
         influences = report.uncertainty.influences
         charts = {}
-        from quorumlab.sim_core.figures.charts.uncertainty import (
+        from quorumlab.sim_core.answers.charts.uncertainty import (
             shares_of_variance,
             value_of_information,
         )

@@ -7,20 +7,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.inference.formatting import (
-    distinct,
-    percent,
-    plain,
-    probability,
-    some,
-)
-from quorumlab.sim_core.inference.pairing import mean_of
-from quorumlab.sim_core.inference.sweeps.clauses import (
+from quorumlab.sim_core.answers.sweeps.clauses import (
     clause_of_claims,
     clause_of_effect,
     clause_of_extreme,
 )
+from quorumlab.sim_core.inference.factors import Factor
+from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.sweeps.curve_claims import (
     CurveClaim,
     Description,
@@ -32,6 +25,13 @@ from quorumlab.sim_core.inference.sweeps.slices import claims_on, description_of
 from quorumlab.sim_core.inference.sweeps.thresholds import FLAT_PARTS
 from quorumlab.sim_core.results.records.courses import Pattern
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, as_subject
+from quorumlab.sim_core.text.formatting import (
+    distinct,
+    percent,
+    plain,
+    probability,
+    some,
+)
 
 MAX_CLAUSES = 3
 NOTABLE = 0.01

@@ -9,12 +9,12 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.answers.comparisons.tables import ranking_rows, short_verdict
 from quorumlab.sim_core.figures.charts.theme import GREY, INK, PAPER, Colours
 from quorumlab.sim_core.figures.tables.axes import drawable, full_title, metric_label
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.values import values_of
 from quorumlab.sim_core.inference.comparison import Comparison, most_significant
-from quorumlab.sim_core.inference.explanations import ranking_rows, short_verdict
 from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.per_draw import per_draw

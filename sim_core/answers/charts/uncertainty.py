@@ -11,12 +11,12 @@ import pandas as pd
 from quorumlab.sim_core.figures.charts.theme import INK, Colours
 from quorumlab.sim_core.figures.colours import BLUE, ORANGE
 from quorumlab.sim_core.figures.tables.axes import metric_label
-from quorumlab.sim_core.inference.bands import Bands
-from quorumlab.sim_core.inference.formatting import percent, plain
+from quorumlab.sim_core.inference.descriptive.bands import Bands
 from quorumlab.sim_core.inference.tornado import Tornado
 from quorumlab.sim_core.inference.uncertainty.inputs import Influence, Information
 from quorumlab.sim_core.results.series.spans import span_notes
 from quorumlab.sim_core.settings.metrics.meanings import Metric
+from quorumlab.sim_core.text.formatting import percent, plain
 
 ROW = 24
 MAX_ROWS = 12

@@ -9,17 +9,17 @@ from statistics import median
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import EXACT
 from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import (
+from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.uncertainty.ranges import runs_for_percentile
+from quorumlab.sim_core.inference.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
+from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.text.formatting import (
     percent,
     plain,
     rounded_p,
     with_interval,
+    with_range,
 )
-from quorumlab.sim_core.inference.ranking import Ranking
-from quorumlab.sim_core.inference.uncertainty.ranges import runs_for_percentile
-from quorumlab.sim_core.inference.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
-from quorumlab.sim_core.results.means.intervals import with_range
-from quorumlab.sim_core.system.machine import shell
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""

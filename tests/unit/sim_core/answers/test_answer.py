@@ -11,10 +11,10 @@ import pytest
 from rich.console import Console
 
 from quorumlab.flows.terminal.findings import show_findings
+from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.tables import ranking_rows
 from quorumlab.sim_core.answers.of_points import findings_of_points
-from quorumlab.sim_core.inference.answer import answer_of
-from quorumlab.sim_core.inference.explanations import ranking_rows
-from quorumlab.sim_core.inference.findings import Question
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.results.means.intervals import point_intervals

@@ -24,18 +24,8 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from quorumlab.sim_core.inference.cautions import MEASURED_ONCE, on_few_replicates
-from quorumlab.sim_core.inference.claims import (
-    ONLY_IF_EXACT,
-    Claim,
-)
-from quorumlab.sim_core.inference.comparison import Comparison, most_significant
-from quorumlab.sim_core.inference.differences import SignificanceTest
-from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import percent, some
-from quorumlab.sim_core.inference.further import on_curves, on_inputs, on_ranges
-from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking
-from quorumlab.sim_core.inference.statements import (
+from quorumlab.sim_core.answers.further import on_curves, on_inputs, on_ranges
+from quorumlab.sim_core.answers.statements import (
     Answer,
     Statement,
     of_ranking,
@@ -45,12 +35,22 @@ from quorumlab.sim_core.inference.statements import (
     said_once,
     stated,
 )
-from quorumlab.sim_core.inference.sweep_answer import answer_of_sweep, of_response
-from quorumlab.sim_core.inference.sweeps import sentences
+from quorumlab.sim_core.answers.sweeps import sentences
+from quorumlab.sim_core.answers.sweeps.answer import answer_of_sweep, of_response
+from quorumlab.sim_core.inference.cautions import MEASURED_ONCE, on_few_replicates
+from quorumlab.sim_core.inference.claims import (
+    ONLY_IF_EXACT,
+    Claim,
+)
+from quorumlab.sim_core.inference.comparison import Comparison, most_significant
+from quorumlab.sim_core.inference.differences import SignificanceTest
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking
 from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict
-from quorumlab.sim_core.results.means.intervals import Interval, in_words, mean_and_range
+from quorumlab.sim_core.results.means.intervals import Interval, in_words
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
+from quorumlab.sim_core.text.formatting import mean_and_range, percent, some
 
 MAX_FINDINGS = 8
 MAX_OTHERS = 3

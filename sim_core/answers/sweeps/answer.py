@@ -12,16 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from quorumlab.sim_core.inference.cautions import on_few_replicates
-from quorumlab.sim_core.inference.claims import (
-    Caution,
-    Claim,
-)
-from quorumlab.sim_core.inference.column import Column
-from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.formatting import some
-from quorumlab.sim_core.inference.ranking import Ranking
-from quorumlab.sim_core.inference.statements import (
+from quorumlab.sim_core.answers.statements import (
     Answer,
     Statement,
     of_ranking,
@@ -30,8 +21,17 @@ from quorumlab.sim_core.inference.statements import (
     said_once,
     stated,
 )
-from quorumlab.sim_core.inference.sweeps import sentences
+from quorumlab.sim_core.answers.sweeps import sentences
+from quorumlab.sim_core.inference.cautions import on_few_replicates
+from quorumlab.sim_core.inference.claims import (
+    Caution,
+    Claim,
+)
+from quorumlab.sim_core.inference.column import Column
+from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.sweeps.effect import FEW_SEEDS, Response, Sweep
+from quorumlab.sim_core.text.formatting import some
 
 BRACKETS = "Brackets give means, by default at the lowest and highest value of a factor."
 # The maximum number of outcomes that get a sentence, and the number of characters after which no

@@ -27,7 +27,8 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from quorumlab.sim_core.inference.comparison import Comparison
-from quorumlab.sim_core.inference.findings import FEW_POINTS, Question
+from quorumlab.sim_core.inference.findings import FEW_POINTS
+from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare_pairs
 from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.measurements import is_measured

@@ -35,8 +35,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from pydantic import BaseModel
 
 from quorumlab.sim_core.inference.cautions import MEASURED_ONCE
+from quorumlab.sim_core.inference.changes.regression import Regression, is_worse, loss_of
 from quorumlab.sim_core.inference.comparison import Comparison
-from quorumlab.sim_core.inference.regression import Regression, is_worse, loss_of
 from quorumlab.sim_core.inference.verdicts import Verdict, needed, round_up
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 

@@ -1,0 +1,1 @@
+"""The wording and the tables of comparisons between points."""

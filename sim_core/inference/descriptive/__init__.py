@@ -1,0 +1,5 @@
+"""Statistics that describe runs and get no verdict, mostly for figures.
+
+`estimates` has medians, spreads and percentiles with their intervals, `ratios` has the ratio of a
+mean to its control's, and `bands` has the spread of curves and their difference at each step.
+"""
