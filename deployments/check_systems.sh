@@ -11,7 +11,7 @@ unix_only=(
     sim_core/system/machine/forked sim_core/user_models/process/{stacks,shared_libraries}
     sim_core/model_process/{fork_server,forking,serving/shared_libraries,serving/watcher,trials/seeds}
     tasks/processes/fork_servers tasks/executors/ray/{command_environment,link}
-    flows/services/ray_service flows/slurm/{client,array_job} flows/cli/commands/job
+    flows/services/ray_service flows/slurm/{client,array_job} flows/cli/commands/job/running
 )
 exempt=$(printf '%s.py:\n' "${unix_only[@]}")
 found=$(

@@ -10,7 +10,7 @@ notebooks), `deployed` (Prefect's forms and schedules; it lists the modules here
 flows) and `slurm` (jobs). These are the steps of
 `quorumlab run -m --model shop.py:run parameters.tills=1,2,3`:
 
-1. `cli.experiments` reads the arguments, and `head_start` starts the slow child processes early.
+1. `cli.commands.run` reads the arguments, and `head_start` starts the slow child processes early.
 2. `config.compose` builds a validated configuration with three points. To learn which parameters
    exist, this step already freezes the user's project (takes a snapshot of its code and data) and
    briefly tests the model.
@@ -20,12 +20,11 @@ flows) and `slurm` (jobs). These are the steps of
    `orchestrator=none`, this step is skipped. With `executor=slurm`, a job is submitted instead.
 5. `experiment.run_named` calls the stages in `tasks`, from `register` to `publish`.
 6. `terminal` shows the progress and the *answer* (the sentences that sum up the experiment), and
-   `clean_up` removes data that is no longer needed.
+   `stored.clean_up` removes data that is no longer needed.
 
-`quorumlab resume` replaces step 2 by `stored_settings`, which reads the study from the ledger.
-`failed_extension` and `lost_tables` repair a stored experiment, and `stored_plan` rebuilds its
-plan.
+`quorumlab resume` replaces step 2 by `stored`, which reads the study from the ledger.
 
-The other packages implement separate commands: `archive` packs a study into one file,
-`speed` times a model, and `services` keeps Prefect, MLflow and the dashboard running.
+The other packages do the work of further commands. `recovery` resumes and repairs experiments,
+`comparing` compares them, `archive` packs a study into one file, `speed` times a model, and
+`services` keeps Prefect, MLflow and the dashboard running.
 """

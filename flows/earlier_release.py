@@ -20,8 +20,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.flows.job_choice import is_for_slurm
-from quorumlab.flows.lost_tables import runs_with_lost_tables
-from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.flows.stored.lost_tables import runs_with_lost_tables
+from quorumlab.flows.stored.plan import stored_plan
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.earlier.releases import is_before_0_8
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run

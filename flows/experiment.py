@@ -32,9 +32,9 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import NoReturn
 
-from quorumlab.flows.failed_extension import extension_failed, way_back
-from quorumlab.flows.lost_tables import restore_lost_tables
 from quorumlab.flows.services.experiment_pages import experiment_pages
+from quorumlab.flows.stored.failed_extension import extension_failed, way_back
+from quorumlab.flows.stored.lost_tables import restore_lost_tables
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import has_lost_results, set_extension_aside

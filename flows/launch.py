@@ -41,13 +41,13 @@ from quorumlab.flows.environment import (
     quiet_prefect_console,
 )
 from quorumlab.flows.experiment import report_experiment, run_named
-from quorumlab.flows.failed_extension import ExtensionFailed
 from quorumlab.flows.head_start import DECISIVE, start_services
 from quorumlab.flows.job_choice import is_for_slurm
-from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
-from quorumlab.flows.stored_runs_check import Say, expect_same_variables, renewals, with_renewals
+from quorumlab.flows.stored.failed_extension import ExtensionFailed
+from quorumlab.flows.stored.lost_tables import runs_with_lost_tables
+from quorumlab.flows.stored.runs_check import Say, expect_same_variables, renewals, with_renewals
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
@@ -262,7 +262,7 @@ def _follow(job: Job, terminal: Terminal, *, waits: bool) -> tuple[str, RunFaile
     from quorumlab.flows.slurm.submit import results_of
 
     with terminal.display, results_of(job, terminal.stage):
-        from quorumlab.flows.stored_settings import stored_config
+        from quorumlab.flows.stored.settings import stored_config
 
         outcome = report_experiment(
             job.name, stored_config(job.workspace, job.name), listener=terminal
@@ -299,6 +299,6 @@ def _cleaning_if_asked(
 ) -> AbstractContextManager[None]:
     if config.retention.every_hours is None:
         return nullcontext()
-    from quorumlab.flows.clean_up import cleaning_afterwards
+    from quorumlab.flows.stored.clean_up import cleaning_afterwards
 
     return cleaning_afterwards(config, terminal.console)

@@ -13,9 +13,6 @@ from prefect import flow, get_run_logger
 from pydantic import Field
 from rich.console import Console
 
-from quorumlab.flows.clean_up import clean_workspace
-from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
-from quorumlab.flows.cli.commands.replay import replay_run
 from quorumlab.flows.deployed.experiment_steps import (
     compose_for_worker,
     deployed,
@@ -23,7 +20,10 @@ from quorumlab.flows.deployed.experiment_steps import (
     run_composed,
 )
 from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.recovery.reconcile import reconcile_workspace
+from quorumlab.flows.recovery.replay import replay_run
 from quorumlab.flows.speed.benchmarks.cases import SCHEDULED_NAMES, choose_cases
+from quorumlab.flows.stored.clean_up import clean_workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -54,7 +54,7 @@ def benchmark(
         threshold: Smallest slowdown that counts, such as 0.2 for 20 %.
         baseline: Name of a report in WORKSPACE/benchmarks. By default the latest.
     """
-    from quorumlab.flows.cli.commands import benchmark as command
+    from quorumlab.flows.speed.benchmarks import running as command
     from quorumlab.flows.speed.benchmarks.reports import FOLDER, newest_report
 
     folder = workspace_folder()

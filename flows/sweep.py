@@ -14,7 +14,7 @@ from prefect import flow
 from pydantic import Field
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.compare_stored import compare_stored
+from quorumlab.flows.comparing.choice import compare_stored
 from quorumlab.flows.config.overrides import override_value
 from quorumlab.flows.config.registered import registration
 from quorumlab.flows.deployed.experiment_steps import deployed, run_command, run_from_form

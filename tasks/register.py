@@ -3,7 +3,7 @@
 `flows.launch` has already checked the experiment's name, but without holding a lock. `register`
 therefore waits for the experiment's lock, and then calls `use_of_name` again. Before it changes an
 experiment that has ended, it saves the experiment's previous state in the ledger, so that a failed
-extension can be undone (`flows.failed_extension`). `write_plan` also registers each later round of
+extension can be undone (`flows.stored.failed_extension`). `write_plan` also registers each later round of
 a study.
 """
 

@@ -19,7 +19,7 @@ import numpy as np
 import pandas as pd
 from sqlalchemy import select
 
-from quorumlab.flows.cli.commands.inspect import spec_of
+from quorumlab.flows.stored.plan import spec_of
 from quorumlab.sim_core.built_in.engine.adversaries import Ballot, joined_nodes
 from quorumlab.sim_core.built_in.engine.arrays import Doubles, Ints, Mask
 from quorumlab.sim_core.built_in.engine.consensus import Outcome

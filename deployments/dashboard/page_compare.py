@@ -8,8 +8,8 @@ from rich.console import Console
 from quorumlab.dashboard.components import choose_experiment, query, show_unknown, workspace
 from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.dashboard.reports import show_page
-from quorumlab.flows.cli.commands.compare import compare_experiments
-from quorumlab.flows.cli.commands.compare_against import compare_against, have_same_points
+from quorumlab.flows.comparing.against import compare_against, have_same_points
+from quorumlab.flows.comparing.experiments import compare_experiments
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.run_queries import count_runs

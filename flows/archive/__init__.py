@@ -14,7 +14,7 @@ A file is either *packed* or *left out*, and a reason is recorded for every left
 runs need a left-out file, that file is called *missing*. The reviewer can then read and verify the
 results, but cannot repeat those runs.
 
-`quorumlab archive` (`flows/cli/commands/archive.py`) takes the following steps. `staging.py`
+`quorumlab archive` (`flows/archive/packing.py`) takes the following steps. `staging.py`
 coordinates steps 1 to 5.
 
 1. `needs.py` decides which files of each version the runs need, based on the files that the runs
@@ -36,7 +36,7 @@ coordinates steps 1 to 5.
 7. `listing.py` shows the author which files were packed and which were left out, because no
    automatic check finds every secret.
 
-`quorumlab reproduce` (`flows/cli/commands/reproduce.py`) checks and unpacks the file
+`quorumlab reproduce` (`flows/archive/reproducing.py`) checks and unpacks the file
 (`container.py`), verifies the ledger, asks for consent, and repeats a sample of the runs
 (`repeating.py`).
 

@@ -31,7 +31,7 @@ from itertools import groupby
 import numpy as np
 
 from quorumlab.flows.archive.environment import own_differences, with_todays_libraries
-from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.flows.stored.plan import stored_plan
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.ledger.tables import Experiment

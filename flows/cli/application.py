@@ -1,9 +1,10 @@
-"""The Typer application, and the options that several commands share."""
+"""The Typer application: its commands, and the options that come before a command."""
 
 from __future__ import annotations
 
+from functools import cache
+from importlib import import_module
 from importlib.metadata import version
-from pathlib import Path
 from typing import Annotated, Any
 
 import typer
@@ -11,6 +12,14 @@ from typer import Option
 from typer.core import TyperGroup, TyperOption
 
 from quorumlab.flows.cli.completion import complete
+
+COMMANDS = (
+    *("run", "optimise", "calibrate", "resume", "status", "logs", "init", "accept", "job"),
+    *("compare", "sensitivity", "export", "archive", "reproduce", "publish", "verify", "replay"),
+    *("plot", "data", "up", "down", "dashboard", "ray", "reconcile", "clean", "doctor"),
+    *("benchmark", "profile"),
+)
+"""The modules of `commands`, in the order of the help."""
 
 
 class Commands(TyperGroup):
@@ -24,23 +33,25 @@ class Commands(TyperGroup):
                     option.metavar = ""
 
 
-app = typer.Typer(
-    cls=Commands,
-    name="quorumlab",
-    help="Run your simulation with many settings and seeds, and see how the results depend on them.",
-    epilog="To start: [bold]quorumlab run -m --model shop.py:simulate parameters.tills=1,2,3[/]\n\n"
-    "Add --debug to any command to see the traceback of an error.\n\n"
-    'Tab completion in bash: eval "$(quorumlab -sc install=bash)"',
-    no_args_is_help=True,
-    add_completion=False,
-    pretty_exceptions_enable=False,
-    rich_markup_mode="rich",
-)
-WorkspaceOption = Annotated[
-    Path,
-    Option("--workspace", envvar="QUORUMLAB_WORKSPACE", help="Folder for all results."),
-]
-DEFAULT_WORKSPACE = Path("workspace")
+@cache
+def application(first_argument: str = "") -> typer.Typer:
+    """Return the application with the command that the argument names, or else with all commands."""
+    app = typer.Typer(
+        cls=Commands,
+        callback=_common_options,
+        name="quorumlab",
+        help="Run your simulation with many settings and seeds, and see how the results depend on them.",
+        epilog="To start: [bold]quorumlab run -m --model shop.py:simulate parameters.tills=1,2,3[/]\n\n"
+        "Add --debug to any command to see the traceback of an error.\n\n"
+        'Tab completion in bash: eval "$(quorumlab -sc install=bash)"',
+        no_args_is_help=True,
+        add_completion=False,
+        pretty_exceptions_enable=False,
+        rich_markup_mode="rich",
+    )
+    for name in [first_argument] if first_argument in COMMANDS else COMMANDS:
+        app.add_typer(import_module(f"quorumlab.flows.cli.commands.{name}").app)
+    return app
 
 
 def _show_version(is_asked: bool) -> None:  # noqa: FBT001 - typer passes it
@@ -49,7 +60,6 @@ def _show_version(is_asked: bool) -> None:  # noqa: FBT001 - typer passes it
         raise typer.Exit
 
 
-@app.callback()
 def _common_options(
     _: Annotated[
         bool, Option("--version", callback=_show_version, help="Show the version and exit.")

@@ -16,13 +16,12 @@ import signal
 import sys
 import threading
 import traceback
-from functools import cache
 from types import FrameType
 from typing import Any
 
 import typer
 
-from quorumlab.flows.cli import application, experiments
+from quorumlab.flows.cli.application import application
 from quorumlab.flows.cli.library_errors import describe
 from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.terminal.errors import show_error
@@ -31,20 +30,6 @@ from quorumlab.sim_core.system.machine.operating_system import (
     STOP_SIGNALS,
     interrupt_self,
 )
-
-MODULES = [experiments]
-"""The modules whose commands are registered. Importing a module does that."""
-
-
-@cache
-def full_app() -> typer.Typer:
-    """Return the application with all commands. A run needs only those of `experiments`."""
-    from quorumlab.flows.cli import job, plot, project, results, services, speed
-    from quorumlab.flows.cli.data import data_app
-
-    MODULES.extend((job, project, results, plot, speed, services))
-    application.app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
-    return application.app
 
 
 def main() -> None:
@@ -59,7 +44,7 @@ def main() -> None:
         threading.excepthook = warn_of_thread
     try:
         prepare_process()
-        app = application.app if arguments[:1] == ["run"] else full_app()
+        app = application(*arguments[:1])
         exit_code = app(args=arguments, standalone_mode=False)
         if exit_code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt

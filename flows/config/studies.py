@@ -3,7 +3,7 @@
 Any other sweep gives the points of one experiment. A study, however, also has settings that an
 experiment has only once, such as its outcomes, figures and unit of time. So each study is an
 experiment of its own, and `quorumlab run` runs them one after the other, as Hydra does with its jobs
-(`flows/cli/commands/run_studies.py`). Everything that expects one experiment refuses such a sweep.
+(`flows/cli/commands/run/studies.py`). Everything that expects one experiment refuses such a sweep.
 """
 
 from __future__ import annotations

@@ -19,13 +19,13 @@ from typing import TYPE_CHECKING, Any, ParamSpec
 
 from rich.console import Console
 
-from quorumlab.flows.callers_environment import borrowed_environment
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
 from quorumlab.flows.config.overrides import override_value
 from quorumlab.flows.environment import Output
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.python.batch_results import BatchResults
+from quorumlab.flows.python.callers_environment import borrowed_environment
 from quorumlab.flows.python.load_results import load
 from quorumlab.flows.python.notebook.kernel import brief_errors, is_in_kernel
 from quorumlab.flows.python.notebook.progress import NotebookProgress

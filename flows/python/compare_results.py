@@ -13,7 +13,7 @@ from pathlib import Path
 import pandas as pd
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.compare_against import compare_against
+from quorumlab.flows.comparing.against import compare_against
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import experiment_called, opened
 from quorumlab.sim_core.ledger.store import Ledger

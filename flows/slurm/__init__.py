@@ -9,12 +9,12 @@ One job runs a whole experiment, with its own driver. Take this command as an ex
 2. `submit.py` stores the project's version and the settings, and calls `sbatch`. Later edits
    of the project do not affect the job. `memory.py` adds a memory request if the site's default
    is too small.
-3. The job runs `quorumlab job FOLDER` (`flows/cli/commands/job.py`). On one node, `allocation.py`
+3. The job runs `quorumlab job FOLDER` (`flows/cli/commands/job/running.py`). On one node, `allocation.py`
    chooses worker processes. On several nodes, `allocation.py` starts a private Ray cluster, and
    `node.py` keeps Ray running on each node.
 4. A minute before the time limit, SLURM sends a signal. The job stops its runs and requeues itself.
    It does not requeue if it held the workspace's lock but stored nothing during the whole
-   allocation, or if it has been restarted 20 times. `flows/cli/commands/job.py` makes this decision
+   allocation, or if it has been restarted 20 times. `flows/cli/commands/job/running.py` makes this decision
    and prints the reason.
 5. With `executor.jobs`, the job also submits an array of small jobs, which join its Ray cluster
    (`array.py`).

@@ -29,8 +29,8 @@ import numpy as np
 from quorumlab.flows.speed.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.speed.budget import Budget, OutOfTime, seconds_for_timing
 from quorumlab.flows.speed.differences import expect_own_files
-from quorumlab.flows.speed.profile import profile_of
-from quorumlab.flows.speed.profile_files import profile_files
+from quorumlab.flows.speed.profiling.files import profile_files
+from quorumlab.flows.speed.profiling.profile import profile_of
 from quorumlab.flows.speed.reports import Row, comparison_row, model_report
 from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
 from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed

@@ -1,4 +1,4 @@
-"""Show what a command is doing when the amount of work is not known in advance."""
+"""Show what a command is doing while it runs a model outside an experiment."""
 
 from __future__ import annotations
 
@@ -6,10 +6,14 @@ import math
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 from rich.console import Console
 
+from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.versions.freezing.sharing import shared_in_words
+from quorumlab.sim_core.versions.store import version_of
 
 LINE_SECONDS = 15.0
 
@@ -33,3 +37,19 @@ def showing_activity(console: Console) -> Iterator[Callable[[str], None]]:
 
     with console.status("") as status:
         yield show
+
+
+def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> None:
+    """Print which files a user's model can still change outside its private copy of the project.
+
+    Some commands, such as the dry run, do not deliver a run's output files to the project. These
+    commands call this function before they start a run.
+
+    Args:
+        settings: The model's settings. Nothing is printed unless they refer to a stored version.
+        who: The subject of the printed sentence, such as "the dry run".
+        console: Where to print.
+    """
+    values = settings.model_dump(mode="json")
+    if "frozen" in values and (version := version_of(Path(values["workspace"]), values)):
+        console.print(shared_in_words(version, who), style="dim", markup=False, soft_wrap=True)

@@ -8,9 +8,9 @@ from functools import partial
 
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.benchmark import benchmark
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.speed.benchmarks.measuring import Case
+from quorumlab.flows.speed.benchmarks.running import benchmark
 from quorumlab.flows.speed.benchmarks.samples import measure_here
 from quorumlab.mesa import AnomalyModel
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork

@@ -10,10 +10,10 @@ from typing import Any
 import duckdb
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.benchmark import benchmark
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.speed.benchmarks.measuring import Case
+from quorumlab.flows.speed.benchmarks.running import benchmark
 from quorumlab.flows.speed.benchmarks.samples import measure_here, seconds_of
 from quorumlab.sim_core.built_in.engine.random_streams import Streams
 from quorumlab.sim_core.built_in.engine.traffic import make_traffic

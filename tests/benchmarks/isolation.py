@@ -11,11 +11,11 @@ from pathlib import Path
 
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.benchmark import benchmark
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.speed.benchmarks.measuring import Case
+from quorumlab.flows.speed.benchmarks.running import benchmark
 from quorumlab.flows.speed.benchmarks.samples import measure_here, seconds_of
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate

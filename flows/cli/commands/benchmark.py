@@ -1,153 +1,200 @@
-"""The `benchmark` command: measure quorumlab's speed, then show, save and publish the results."""
+"""The command `benchmark`, for a user's model or for quorumlab itself."""
 
 from __future__ import annotations
 
-import math
-import os
-from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Annotated, Literal
 
-from rich.box import SIMPLE_HEAD
+import typer
 from rich.console import Console
-from rich.table import Column, Table
-from rich.text import Text
+from typer import Argument, Option
 
-from quorumlab.flows.environment import prepare_environment
-from quorumlab.flows.speed.benchmarks.measuring import Case, measure
-from quorumlab.flows.speed.benchmarks.publishing import keep_report, publish_report
-from quorumlab.flows.speed.benchmarks.reports import (
-    FOLDER,
-    REGRESSION,
-    compare_reports,
-    expect_writable,
-    history,
-    read_baseline,
-    trend,
+from quorumlab.flows.cli.options import (
+    DEFAULT_WORKSPACE,
+    PERFORMANCE,
+    ConfigNameOption,
+    ModelOption,
+    PythonOption,
+    WorkspaceOption,
 )
-from quorumlab.sim_core.inference.changes.speed import Verdict
-from quorumlab.sim_core.settings import TrackingConfig
+from quorumlab.sim_core.errors import UserError
+
+if TYPE_CHECKING:
+    from quorumlab.flows.speed.subjects import Compose, Composed
+
+NOT_FOR_MODELS = {
+    "--baseline": "Use --against REVISION or --against EXPERIMENT, which times the two versions alternately",
+    "--scale": "Set the size with parameters.NAME=VALUE",
+    "--agents": "Set the size with parameters.NAME=VALUE",
+    "--steps": "Set simulation.steps=N",
+}
 
 
+def _parse_share(text: str) -> float:
+    with suppress(ValueError):
+        share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
+        if 0 <= share <= 5:
+            return share
+    raise typer.BadParameter("expected a share such as 20% or 0.2")
+
+
+app = typer.Typer()
+
+
+@app.command(rich_help_panel=PERFORMANCE)
 def benchmark(
-    cases: Sequence[Case],
-    workspace: Path,
-    console: Console,
-    *,
-    repeat: int = 5,
-    output: Path | None = None,
-    baseline: Path | None = None,
-    threshold: float = REGRESSION,
-    tracking: str | None = None,
-) -> list[str]:
-    """Run benchmarks, print and save the results, and return the cases that failed or regressed.
+    context: typer.Context,
+    names: Annotated[
+        list[str] | None,
+        Argument(
+            metavar="CASE|KEY=VALUE",
+            help="Settings of your model, or names of built-in cases (default: the standard set).",
+        ),
+    ] = None,
+    model: ModelOption = None,
+    python: PythonOption = None,
+    against: Annotated[
+        str | None,
+        Option(metavar="REF", help="Git revision or experiment to compare your model with."),
+    ] = None,
+    output: Annotated[
+        Path | None, Option(help="Write the results to a .json or .csv file.")
+    ] = None,
+    baseline: Annotated[Path | None, Option(help="Earlier .json file to compare with.")] = None,
+    repeat: Annotated[
+        int | None,
+        Option(
+            min=1,
+            help="Number of samples per case. Default: 5, or as many as a clear result needs.",
+        ),
+    ] = None,
+    scale: Annotated[
+        float,
+        Option(
+            min=0.001,
+            max=1000,
+            metavar="FACTOR",
+            help="Scale the runs, points or steps of the built-in cases.",
+        ),
+    ] = 1,
+    agents: Annotated[
+        str | None,
+        Option(metavar="N,...", help="Measure the built-in network with N nodes instead."),
+    ] = None,
+    steps: Annotated[
+        int | None, Option(min=1, help="Number of steps in the runs of --agents.")
+    ] = None,
+    threshold: Annotated[
+        float | None,
+        Option(
+            parser=_parse_share,
+            metavar="SHARE",
+            help="Smallest slowdown to report as a regression. Default: 20%.",
+        ),
+    ] = None,
+    compare: Annotated[
+        tuple[Path, Path] | None, Option(metavar="OLD NEW", help="Only compare two .json files.")
+    ] = None,
+    trend: Annotated[bool, Option("--trend", help="Only show earlier results.")] = False,
+    tracking: Annotated[
+        Literal["mlflow_local", "mlflow_server", "off"] | None,
+        Option(metavar="KIND", help="mlflow_local, mlflow_server or off."),
+    ] = None,
+    workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+    config_name: ConfigNameOption = "config",
+    _multirun: Annotated[bool, Option("--multirun", "-m", hidden=True)] = False,
+) -> None:
+    """Measure the speed of your model, or of quorumlab.
 
-    Args:
-        cases: The cases to measure.
-        workspace: The workspace folder. The report is saved in its subfolder `benchmarks`.
-        console: Where to print.
-        repeat: The number of samples of each case.
-        output: A `.json` or `.csv` file to which the report is also written.
-        baseline: An earlier report to compare with.
-        threshold: The smallest slowdown that counts as a regression, such as 0.2 for 20 %.
-        tracking: Where to publish the report: "mlflow_local", "mlflow_server" or "off". Defaults to
-            the server if `MLFLOW_TRACKING_URI` is set, and otherwise to the workspace's MLflow.
+    quorumlab benchmark --model shop.py:simulate parameters.customers=100,200,400
+    quorumlab benchmark --model shop.py:simulate --against HEAD
 
-    Raises:
-        DataError: the baseline is not a report of these cases.
-        QuorumlabError: a measured program fails each time.
+    Exits with code 1 if the current code is slower than --against or --baseline.
     """
-    prepare_environment(workspace)
-    expect_writable(output)
-    before = None if baseline is None else read_baseline(baseline, [case.name for case in cases])
-    earlier = history(workspace)
-    report = measure(cases, repeat=repeat, console=console)
-    file = keep_report(report, workspace, output)
-    regressed = show_report(report, console, before=before, earlier=earlier, threshold=threshold)
-    kind = tracking or (
-        "mlflow_server" if os.environ.get("MLFLOW_TRACKING_URI") else "mlflow_local"
-    )
-    publish_report(report, [file], workspace.absolute(), TrackingConfig(kind=kind), console.print)
-    failed = [row["name"] for row in report["results"] if row["success_rate"] < 1]
-    return failed + regressed
+    from quorumlab.flows.speed.benchmarks import reports
+    from quorumlab.flows.speed.benchmarks import running as benchmarks
+    from quorumlab.flows.speed.benchmarks.cases import choose_cases
 
-
-def show_report(
-    report: Mapping[str, Any],
-    console: Console,
-    *,
-    before: Mapping[str, Any] | None = None,
-    earlier: Sequence[Mapping[str, Any]] = (),
-    threshold: float = REGRESSION,
-) -> list[str]:
-    """Print a benchmark report, and return the names of the cases that regressed.
-
-    Args:
-        report: The report to print.
-        console: Where to print.
-        before: An earlier report, against which the changes are computed.
-        earlier: All earlier reports, the oldest first, from which the trends are computed.
-        threshold: The smallest slowdown that counts as a regression, such as 0.2 for 20 %.
-    """
-    medians = defaultdict(list)
-    for row in (row for earlier_report in earlier for row in earlier_report["results"]):
-        medians[row["name"]].append(row["median"])
-    change_by_case = {} if before is None else compare_reports(before, report, threshold)
-    slower = [name for name, change in change_by_case.items() if change.verdict == Verdict.SLOWER]
-    table = _new_table("median", "p95", "unit", "ratio", "change", "trend")
-    for row in report["results"]:
-        name = row["name"]
-        ratio = row.get("ratio", {"median": None})["median"]
-        figures = (_format_number(row["median"]), _format_number(row["p95"]), row["unit"])
-        growth = change_by_case[name].ratio - 1 if name in change_by_case else math.nan
-        change_text = "" if math.isnan(growth) else f"{growth:+.0%}"
-        if name in slower:
-            change_text += " regression"
-        direction = trend([*medians[name], row["median"]])
-        table.add_row(Text(name), *figures, f"{ratio:.2f}" if ratio else "", change_text, direction)
-    console.print(table)
-    _show_programs([row for row in report["results"] if "driver_seconds" in row], console)
-    for name, change in change_by_case.items():
-        sentence = f"{name}: {change}."
-        if change.verdict == Verdict.UNDECIDED:
-            sentence += " To decide, measure both with a higher --repeat."
-        console.print(Text(sentence), soft_wrap=True)
-    return slower
-
-
-def _show_programs(rows: Sequence[Mapping[str, Any]], console: Console) -> None:
-    """Print the CPU time, memory and disk space used by the cases that run a whole program.
-
-    The driver's figures cover only the main process, not the workers or servers.
-    """
-    table = _new_table("driver's CPU, s", "driver's peak, MB", "disk, MB")
-    for row in rows:
-        figures = (row["driver_seconds"], row["peak_rss_mb"], row["disk_mb"])
-        table.add_row(Text(row["name"]), *map(_format_number, figures))
-    if rows:
-        console.print(table)
-
-
-def _new_table(*titles: str) -> Table:
-    return Table(Column("case", overflow="fold"), *titles, box=SIMPLE_HEAD, collapse_padding=True)
-
-
-def _format_number(value: float) -> str:
-    """Format a value with at least three significant digits. Large values get no exponent.
-
-    >>> _format_number(1234.5), _format_number(0.04567)
-    ('1,234', '0.0457')
-    """
-    return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
-
-
-def show_trends(workspace: Path, names: Sequence[str], console: Console) -> None:
-    """Print the latest figures and the trend for the named cases, or for all if none is named."""
-    rows = [row for report in history(workspace) for row in report["results"]]
-    latest = {row["name"]: row for row in rows if not names or row["name"] in names}
-    if not latest:
-        console.print(f"{workspace / FOLDER} has no such reports yet", markup=False)
+    if trend:
+        benchmarks.show_trends(workspace, names or [], Console())
         return
-    earlier = [row for row in rows if row is not latest.get(row["name"])]
-    show_report({"results": latest.values()}, console, earlier=[{"results": earlier}])
+    threshold = reports.REGRESSION if threshold is None else threshold
+    overrides = [word for word in names or [] if "=" in word]
+    case_names = [word for word in names or [] if "=" not in word]
+    is_user_model = model or python or against is not None or (overrides and not case_names)
+    if compare:
+        report = reports.read_report(compare[1])
+        baseline_report = reports.read_baseline(compare[0], reports.cases_of(report))
+        regressed = benchmarks.show_report(
+            report, Console(), before=baseline_report, threshold=threshold
+        )
+    elif is_user_model:
+        from quorumlab.flows.speed.model_benchmark import benchmark_model
+        from quorumlab.flows.speed.versions import Rule
+
+        built_in_options = {
+            "--baseline": baseline,
+            "--scale": scale != 1,
+            "--agents": agents,
+            "--steps": steps,
+        }
+        _refuse_built_in_options(
+            [*case_names, *(name for name in built_in_options if built_in_options[name])]
+        )
+        overrides += [f"tracking={tracking}"] if tracking else []
+        source = context.get_parameter_source("workspace")
+        overrides += [f"workspace={workspace}"] if source and source.name == "COMMANDLINE" else []
+        regressed = benchmark_model(
+            _make_composer(model, python, overrides, config_name),
+            Console(highlight=False),
+            against=against,
+            rule=Rule(threshold=threshold, repeat=repeat),
+            output=output,
+        )
+    else:
+        sizes = _parse_sizes(agents) if agents else [None]
+        cases = [
+            case
+            for n in sizes
+            for case in choose_cases(case_names, n, steps, scale=scale, overrides=overrides)
+        ]
+        regressed = benchmarks.benchmark(
+            cases,
+            workspace,
+            Console(),
+            repeat=repeat or 5,
+            output=output,
+            baseline=baseline,
+            threshold=threshold,
+            tracking=tracking,
+        )
+    if regressed:
+        raise typer.Exit(1)
+
+
+def _parse_sizes(text: str) -> list[int]:
+    if not all(part.strip().isdecimal() and int(part) >= 2 for part in text.split(",")):
+        raise UserError(f"--agents {text}: expected node counts of at least 2, such as 50 or 10,20")
+    return [int(part) for part in text.split(",")]
+
+
+def _refuse_built_in_options(words: Sequence[str]) -> None:
+    """Raise for any case or option that applies only to benchmarks of quorumlab itself."""
+    for word in words:
+        advice = NOT_FOR_MODELS.get(word, "Leave it out, or write a setting as KEY=VALUE")
+        raise UserError(f"{word} does not apply to a benchmark of your model", advice=advice)
+
+
+def _make_composer(
+    model: str | None, python: Path | None, overrides: Sequence[str], config_name: str
+) -> Compose:
+    from quorumlab.flows.config.compose import compose_experiment
+    from quorumlab.flows.config.overrides import choose_model
+
+    def compose(extra_overrides: Sequence[str]) -> Composed:
+        all_overrides = [*choose_model(model, python), *overrides, *extra_overrides]
+        return compose_experiment(all_overrides, config_name=config_name, multirun=True)
+
+    return compose

@@ -7,7 +7,7 @@ the model gets a new code hash, as with `fresh=true`. All runs of one code hash 
 data, as far as one run can tell. The same happens if an `incidental` variable has changed
 (`read_variables.py`). A model that has done neither costs one query.
 
-`flows/stored_runs_check.py` decides when this is due, and plans the experiment again.
+`flows/stored/runs_check.py` decides when this is due, and plans the experiment again.
 """
 
 from __future__ import annotations

@@ -221,7 +221,9 @@ def test_steps_from_an_outdated_outside_file_are_not_taken(other_steps):
 
 def test_results_whose_deletion_was_stopped_are_not_reused():
     stock("first", 2)
-    with patch("quorumlab.flows.cli.commands.delete.remove_files", side_effect=UserError("stop")):
+    with patch(
+        "quorumlab.flows.cli.commands.clean.deletion.remove_files", side_effect=UserError("stop")
+    ):
         assert call("clean", "first", "--yes").code == 2
     assert "0 reused" in stock("second", 2).out
     assert call("clean", "first", "--yes").code == 0

@@ -227,7 +227,7 @@ def test_nightly_benchmark_fails_on_a_regression(
     def measured(*_: Any, baseline: Path | None, **__: Any) -> list[str]:
         return ["insert"] if baseline is not None and baseline.stem == "first" else []
 
-    monkeypatch.setattr("quorumlab.flows.cli.commands.benchmark.benchmark", measured)
+    monkeypatch.setattr("quorumlab.flows.speed.benchmarks.running.benchmark", measured)
     benchmark()
     (workspace / "benchmarks").mkdir(parents=True)
     for name, case in (("first", "insert"), ("later", "run_20x10")):

@@ -23,7 +23,7 @@ def examined(workspace: Path, code: int) -> Any:
 def test_missing_index_is_a_problem_with_a_statement_that_makes_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("quorumlab.flows.cli.commands.doctor.check_work", list)
+    monkeypatch.setattr("quorumlab.flows.cli.commands.doctor.checks.check_work", list)
     assert examined(tmp_path / "none", 0)["sound"] is True
     run_inline(tmp_path, "experiment.replicates=1", "simulation={nodes: 8, steps: 5}")
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database, database:

@@ -20,8 +20,8 @@ import pytest
 from prefect.settings import PREFECT_API_URL, temporary_settings
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.reconcile import publish_experiments
 from quorumlab.flows.flow_run import PrefectOrchestrator
+from quorumlab.flows.recovery.publishing import publish_experiments
 from quorumlab.flows.services.prefect_server import expect_server
 from quorumlab.flows.services.start_stop import serve_dashboard
 from quorumlab.sim_core import errors

@@ -12,7 +12,7 @@ from prefect.exceptions import ParameterTypeError
 from rich.console import Console
 
 import quorumlab
-from quorumlab.flows.cli.commands.init import init_project
+from quorumlab.flows.cli.commands.init.project import init_project
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.flows.deployed.model_form import model_form

@@ -15,10 +15,10 @@ from rich.console import Console
 from typer import BadParameter
 
 from quorumlab.dashboard.components import links
-from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.flow_run import run_named_as_flow
 from quorumlab.flows.prefect_flow import experiment
+from quorumlab.flows.recovery.reconcile import reconcile_workspace
 from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs

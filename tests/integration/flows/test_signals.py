@@ -24,7 +24,7 @@ def start_on_a_busy_machine(timer):
 
 threading.Timer.start = start_on_a_busy_machine
 signal.signal(signal.SIGINT, signal.default_int_handler)
-main.full_app = lambda: work
+main.application = lambda: work
 main.main()
 """
 

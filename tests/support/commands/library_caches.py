@@ -31,7 +31,6 @@ from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import Engine
 from sqlalchemy.util import LRUCache
 
-from quorumlab.flows.cli.main import full_app
 from quorumlab.flows.config.search_path import CONF
 
 KERNEL_THREAD = 0x200000
@@ -41,7 +40,6 @@ KERNEL_THREAD = 0x200000
 @cache
 def install_caches():
     """This cannot be undone."""
-    full_app()  # the cache would miss the commands that are registered later
     typer.main.get_command = cache(typer.main.get_command)
     _share_compiled_sql()
     _remember_overrides()

@@ -39,7 +39,7 @@ NOT_FIELDS = re.compile(r"(operations|issues|packages|versions|files|settings|co
 
 def commands():
     """Return the flags and the numbered arguments of each command."""
-    app = sys.modules[runpy.run_path(str(PROGRAM))["main"].__module__].full_app()
+    app = sys.modules[runpy.run_path(str(PROGRAM))["main"].__module__].application()
 
     def walk(command, name):
         options = [p for p in command.params if p.param_type_name == "option"]

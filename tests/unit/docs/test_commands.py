@@ -7,18 +7,15 @@ from pathlib import Path
 import nbformat
 import pytest
 
-from quorumlab.flows.cli.main import full_app
+from quorumlab.flows.cli.application import COMMANDS
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from tests.support.docs.pages import PAGES, ROOT, WITH_PLUGINS, blocks_of, commands_of, name_of
-
-COMMANDS = {info.name or info.callback.__name__ for info in full_app().registered_commands}
-GROUPS = {group.name for group in full_app().registered_groups}
 
 
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_commands_exist_and_compose(page: Path) -> None:
     for name, *argv in commands_of(page):
-        assert name in COMMANDS | GROUPS
+        assert name in COMMANDS
         if "--model" in argv or "model=voting" in argv:  # the latter is made by `init`
             continue  # a process of its own describes it, see tests/integration/docs
         if page.name in WITH_PLUGINS or any(word.startswith("+study=") for word in argv):

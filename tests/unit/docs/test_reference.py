@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.cli.main import full_app
+from quorumlab.flows.cli.application import COMMANDS
 from quorumlab.flows.config.hydra_errors import known_keys
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.engine.entries import (
@@ -96,8 +96,8 @@ def test_every_metric_is_described(make_model: Callable[..., NetworkModel]) -> N
 
 def test_every_command_and_exit_code_is_described() -> None:
     page = reference("commands")
-    for info in (each for each in full_app().registered_commands if not each.hidden):
-        assert f"\n## quorumlab {info.name or info.callback.__name__}\n" in page
+    for name in set(COMMANDS) - {"job"}:  # which is not for users
+        assert f"\n## quorumlab {name}\n" in page
     for error in (UserError, ServiceUnavailable, Interrupted):
         assert f"\n| {error.exit_code} |" in page
     targets = re.findall(r"^([a-z-]+):.*## ", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE)

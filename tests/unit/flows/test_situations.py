@@ -138,7 +138,7 @@ def call_with(effect: object, *options: str) -> Done:
     """Call a command that raises an exception, or calls a function."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
-            "quorumlab.flows.cli.commands.inspect.show_experiments", Mock(side_effect=effect)
+            "quorumlab.flows.cli.commands.status.runs.show_experiments", Mock(side_effect=effect)
         )
         return call("status", *options)
 

@@ -7,7 +7,7 @@ import pytest
 from rich.console import Console
 
 from quorumlab.flows.archive.container import Manifest
-from quorumlab.flows.cli.commands.reproduce import _print_conclusion
+from quorumlab.flows.archive.reproducing import _print_conclusion
 from quorumlab.sim_core.runs.same_run import Agreement
 
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.cli.commands import inspect
+from quorumlab.flows.cli.commands.status import runs as status
 from quorumlab.sim_core import hashing
 from quorumlab.sim_core.ledger import experiments, run_queries
 from quorumlab.sim_core.ledger.checks import selection, verify
@@ -178,14 +178,14 @@ def test_few_statements_select_exactly_the_runs_to_validate(tmp_path, monkeypatc
 def test_status_lists_very_many_runs_as_it_does_few(tmp_path, monkeypatch):
     def words():
         console = Console(file=io.StringIO(), width=200)
-        inspect.show_runs(session.workspace.folder, "walks", console)
+        status.show_runs(session.workspace.folder, "walks", console)
         return [x.split() for x in console.file.getvalue().splitlines() if x.strip(" ─")]
 
     with simulated(tmp_path, 25) as session:
         outcome = compare_points(session, read_results(session, None))
         writing.write_summary(session, outcome)
     in_table = words()
-    monkeypatch.setattr(inspect, "MAX_IN_TABLE", 5)
+    monkeypatch.setattr(status, "MAX_IN_TABLE", 5)
     assert words() == in_table
     assert sum("1/1" in line for line in in_table) == 50
     summary = json.loads((session.folder / "summary.json").read_text())

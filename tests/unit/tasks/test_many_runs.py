@@ -9,8 +9,8 @@ from collections import Counter, deque
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.inspect import spec_of
-from quorumlab.flows.cli.commands.replay import find_run
+from quorumlab.flows.recovery.replay import find_run
+from quorumlab.flows.stored.plan import spec_of
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.ledger import experiments, run_queries
 from quorumlab.sim_core.ledger.database import engine

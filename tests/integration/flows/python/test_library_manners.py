@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.flows.callers_environment import borrowed_environment
+from quorumlab.flows.python.callers_environment import borrowed_environment
 from tests.support.commands.projects import write
 from tests.support.docs.pages import ROOT
 

@@ -9,7 +9,7 @@ import pytest
 from mlflow import MlflowClient
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.init import init_project
+from quorumlab.flows.cli.commands.init.project import init_project
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.flows.study import study
 from quorumlab.sim_core.user_models.timing.subject import Subject

@@ -9,8 +9,8 @@ import pytest
 from rich.console import Console
 
 import quorumlab
-from quorumlab.flows.cli.commands.delete import delete_named
-from quorumlab.flows.cli.commands.export import export_experiment
+from quorumlab.flows.cli.commands.clean.deletion import delete_named
+from quorumlab.flows.cli.commands.export.files import export_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from tests.support.own_models.without_ledger import SEEDS, Project, warnings_of
 

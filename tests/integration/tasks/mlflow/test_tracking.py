@@ -20,9 +20,10 @@ from mlflow import MlflowClient
 from mlflow.entities import Run
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.delete import delete_named
-from quorumlab.flows.cli.commands.reconcile import publish_experiments, reconcile_workspace
+from quorumlab.flows.cli.commands.clean.deletion import delete_named
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.recovery.publishing import publish_experiments
+from quorumlab.flows.recovery.reconcile import reconcile_workspace
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.store.client import mlflow_client

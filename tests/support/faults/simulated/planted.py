@@ -32,7 +32,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.cli.commands import reconcile
+from quorumlab.flows.recovery import reconcile
 from quorumlab.sim_core.ledger import store, writer
 from quorumlab.sim_core.ledger.stored_runs import checkpoint_rows, choice, claims, links
 from quorumlab.sim_core.ledger.upkeep import retention
@@ -56,7 +56,7 @@ TARGETS: dict[ModuleType, tuple[str, ...]] = {
     batch_segments: ("BatchSegments",),
     mlflow_runs: ("publish_experiment", "_provide", "_create", "_delete"),
     publish: ("publish",),
-    reconcile: ("find_repairs", "_unpublished", "repair"),
+    reconcile: ("find_repairs", "count_unpublished", "repair"),
 }
 """Functions that claim, commit, resume, publish and reconcile, by the start of their names."""
 TESTS = {

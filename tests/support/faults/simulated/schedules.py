@@ -25,7 +25,7 @@ import tenacity.nap
 from rich.console import Console
 
 from quorumlab.flows import experiment
-from quorumlab.flows.cli.commands import reconcile
+from quorumlab.flows.recovery import reconcile
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.ledger import access, experiments, writer
 from quorumlab.sim_core.ledger.database import transactions

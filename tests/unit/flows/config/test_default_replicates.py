@@ -2,8 +2,8 @@
 
 import pytest
 
-from quorumlab.flows.cli.commands.extend import extended
 from quorumlab.flows.config.compose import compose_study
+from quorumlab.flows.recovery.extend import extended
 from quorumlab.sim_core.model_interface.registry import experiment_config
 
 FACTORS = "{adversary.share: {low: 0, high: 0.4}}"

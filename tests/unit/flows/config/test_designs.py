@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.stored_settings import stored_experiment
+from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from tests.support.commands.inline import call, run_inline

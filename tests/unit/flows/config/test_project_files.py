@@ -7,7 +7,7 @@ import hydra
 import pytest
 import yaml
 
-from quorumlab.flows.cli.main import full_app
+from quorumlab.flows.cli.application import application
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choices_of
 from quorumlab.sim_core.errors import ConfigurationError
@@ -73,7 +73,7 @@ def test_interpolations_follow_each_point_and_share_one_time():
 @pytest.mark.parametrize("option", ["--config-path", "--config-dir"])
 def test_printed_job_runs_the_same_points(option, capsys):
     write("mine", SWEEP + "\ndefaults: [config, _self_]", folder="else where")
-    full_app()(
+    application()(
         ["run", option, "else where", "-cn", "mine.yaml", "--cfg", "job"], standalone_mode=False
     )
     printed = capsys.readouterr().out

@@ -13,11 +13,12 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.inspect import show_experiments, show_runs, verify_workspace
-from quorumlab.flows.cli.commands.reconcile import find_repairs
+from quorumlab.flows.cli.commands.status.runs import show_experiments, show_runs
+from quorumlab.flows.cli.commands.verify.checks import verify_workspace
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.launch import prepare
-from quorumlab.flows.stored_settings import stored_experiment
+from quorumlab.flows.recovery.reconcile import find_repairs
+from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.errors import ExperimentConflict, QuorumlabError, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened

@@ -10,7 +10,7 @@ import pytest
 from numba.core.compiler_lock import global_compiler_lock
 
 from quorumlab import ModelSettings, StepModel
-from quorumlab.flows.cli.commands import dry_run as dry_run_command
+from quorumlab.flows.speed.estimates import dry_run as dry_run_command
 from quorumlab.flows.speed.estimates import sampling, trial
 from quorumlab.sim_core.model_interface import registry
 from tests.support.commands.inline import QUICK, call

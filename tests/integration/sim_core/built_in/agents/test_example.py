@@ -8,7 +8,7 @@ import pytest
 from rich.console import Console
 
 import quorumlab
-from quorumlab.flows.cli.commands.init import init_project
+from quorumlab.flows.cli.commands.init.project import init_project
 from quorumlab.flows.python.model_objects import model_text
 from quorumlab.mesa import AnomalyModel
 from tests.support.docs.pages import ROOT, blocks_of

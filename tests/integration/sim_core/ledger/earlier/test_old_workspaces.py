@@ -13,7 +13,7 @@ from mlflow import MlflowClient
 from rich.console import Console
 
 import quorumlab
-from quorumlab.flows.cli.commands.reconcile import Repair, repair
+from quorumlab.flows.recovery.reconcile import Repair, repair
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.store.client import mlflow_client

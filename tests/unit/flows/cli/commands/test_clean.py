@@ -15,9 +15,9 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.clean_up import REPORT
-from quorumlab.flows.cli.commands.delete import delete_named
+from quorumlab.flows.cli.commands.clean.deletion import delete_named
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.stored.clean_up import REPORT
 from quorumlab.sim_core.errors import OwnershipLost, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.checks.verify import verify_run

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.cli.commands.compare import parse_smallest
+from quorumlab.flows.comparing.experiments import parse_smallest
 from quorumlab.sim_core.errors import UserError
 from tests.support.commands.inline import call
 from tests.unit.flows.conftest import REPLICATES

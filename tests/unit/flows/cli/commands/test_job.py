@@ -6,7 +6,7 @@ from contextvars import copy_context
 
 import pytest
 
-from quorumlab.flows.cli.commands import job as command
+from quorumlab.flows.cli.commands.job import running as command
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.sim_core.errors import Interrupted, RunFailed

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
-from quorumlab.flows.stored_plan import stored_plan
-from quorumlab.flows.stored_settings import stored_experiment
+from quorumlab.flows.stored.plan import stored_plan
+from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened

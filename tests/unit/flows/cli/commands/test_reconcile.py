@@ -12,10 +12,10 @@ from unittest.mock import patch
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.cli.commands.reconcile import (
+from quorumlab.flows.recovery.publishing import publish_experiments
+from quorumlab.flows.recovery.reconcile import (
     GRACE_SECONDS,
     find_repairs,
-    publish_experiments,
     reconcile_workspace,
     repair,
 )

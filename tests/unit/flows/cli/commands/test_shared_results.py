@@ -9,7 +9,7 @@ import pytest
 from rich.console import Console
 
 import quorumlab
-from quorumlab.flows.cli.commands import replay
+from quorumlab.flows.recovery import replay
 from tests.support.commands.inline import call, run_inline
 
 WORKSPACE = Path("workspace")
