@@ -28,7 +28,7 @@ from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -46,7 +46,7 @@ def for_this_release(
     Raises:
         UserError: the stored version of the model cannot be run any more.
     """
-    if Provenance.of(load_model(config.model)).is_current(vars(config)) or _may_go_on(config):
+    if Project.of(load_model(config.model)).is_current(vars(config)) or _may_go_on(config):
         return config, points
     return renewed(config, points)
 
@@ -59,7 +59,7 @@ def _may_go_on(config: ExperimentConfig) -> bool:
         stored = ledger.experiment(name)
         if stored is None or is_before_0_8(stored.environment) or not ledger.has_steps(name):
             return False
-        if Provenance.of(load_model(config.model)).is_current(stored.config):
+        if Project.of(load_model(config.model)).is_current(stored.config):
             return False  # it has started over since these settings were read
         # A login node is no place for a run. The job comes here again.
         return is_for_slurm(config) or _repeats_its_oldest_run(ledger, stored)

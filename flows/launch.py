@@ -47,7 +47,13 @@ from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.stored.failed_extension import ExtensionFailed
 from quorumlab.flows.stored.lost_tables import runs_with_lost_tables
-from quorumlab.flows.stored.runs_check import Say, expect_same_variables, renewals, with_renewals
+from quorumlab.flows.stored.runs_check import (
+    Say,
+    expect_same_variables,
+    is_frozen,
+    renewals,
+    with_renewals,
+)
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
@@ -56,7 +62,6 @@ from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_i
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -129,7 +134,10 @@ def prepare(
     _expect_system(config)
     _expect_extras(config)
     config, points = for_this_release(config, points)
-    config = ProjectVersions.of(load_model(config.model)).continued(config, points)
+    if is_frozen(config):
+        from quorumlab.sim_core.user_models.reuse.continuing import continued
+
+        config = continued(config, points)
     named = _checked_plan(config, points, naming, may_ask=may_ask)
     if say is None or not (changes := renewals(named, say)):
         return named

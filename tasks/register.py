@@ -21,9 +21,8 @@ from quorumlab.sim_core.ledger.upkeep.extensions import earlier_experiment, go_b
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_interface.recording import Recording
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.metrics.meanings import as_json
@@ -52,7 +51,8 @@ def register(session: Session, plan: Plan) -> Plan:
     if len(plan.runs) >= MANY_RUNS:
         session.listener.stage(f"entering {len(plan.runs):,} runs in the ledger")
     table_note = ""
-    if any(map(Recording.of(load_model(config.model)).may_have_tables, plan.configs)):
+    project = Project.of(load_model(config.model))
+    if any(map(project.may_have_tables, plan.configs)):
         with planning_cache(config.workspace):
             table_note = note_on_tables(config, without_result(ledger, plan))
     use = use_of_name(ledger, plan, config, may_start_over=False)
@@ -77,12 +77,11 @@ def register(session: Session, plan: Plan) -> Plan:
         _save_previous_result(session, existing, plan)
         if config.validation.mode != "strict":
             ledger.quarantine(plan.name, {})
-    versions = ProjectVersions.of(load_model(config.model))
-    reuse_notes = versions.notes_before_registering(
+    reuse_notes = project.notes_before_registering(
         ledger, plan.name, config.model_dump(mode="json")
     )
     write_plan(session, plan, existing, began)
-    for note in (*reuse_notes, *versions.notes_after_registering(ledger, plan.name)):
+    for note in (*reuse_notes, *project.notes_after_registering(ledger, plan.name)):
         session.note(note)
     if table_note:
         session.note(f"tables   {table_note}")

@@ -26,7 +26,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.named import shared_outcomes
@@ -129,7 +129,7 @@ def compare_experiments(
         labels += [prefix + label for label in results.labels]
         records += _relabelled(questions[name].comparable(runs[name], name), prefix)
     first, *others = (experiment.config for experiment in experiments.values())
-    provenance = Provenance.of(stored_model(first["model"]))
+    provenance = Project.of(stored_model(first["model"]))
     changes = [
         text
         for other in others
@@ -245,7 +245,7 @@ def expect_one_version(
             pieces[""][version].add(origin.experiment)
         for config in {run.point_index: run.config for run in runs[origin.experiment]}.values():
             for piece, version in (
-                Provenance.of(stored_model(config["model"])).code_versions(config).items()
+                Project.of(stored_model(config["model"])).code_versions(config).items()
             ):
                 pieces[f" of {piece}"][version].add(origin.experiment)
     shown = "; ".join(

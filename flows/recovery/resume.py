@@ -38,7 +38,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import continuation_of, method_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
@@ -140,7 +140,7 @@ def resume_experiment(
         config, points = extended(config, points, keys)
         if config.output.command and (study_overrides := of_the_study(overrides)):
             config = with_more_command(config, ["quorumlab", "resume", name, *study_overrides])
-    if keys and is_unnamed and Provenance.of(stored_model(config.model)).is_current(stored.config):
+    if keys and is_unnamed and Project.of(stored_model(config.model)).is_current(stored.config):
         # A generated name stays with the original settings, so that the original command can be
         # repeated. The extended experiment gets a new name. No command leads to the name of an earlier
         # release's experiment any more, and its runs would not be reused under another.
@@ -201,7 +201,7 @@ def _results_match_settings(
 
     A stored experiment may have reused results without checking either.
     """
-    model = Provenance.of(stored_model(config.model))
+    model = Project.of(stored_model(config.model))
     place = {"workspace": config.workspace}
     points = [experiment.config | point["settings"] | place for point in experiment.points]
     return all(

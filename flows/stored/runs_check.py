@@ -16,18 +16,17 @@ from dataclasses import replace
 from typing import Any
 
 from quorumlab.flows.stored.plan import stored_plan, stored_spec
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.same_run import RunContent, compare_contents
-from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.name import NamedPlan
 
 DRAWING = {
@@ -40,17 +39,28 @@ DIFFERS = "it gives other numbers now, so all runs are simulated again"
 Say = Callable[[str], None]
 
 
+def is_frozen(config: ExperimentConfig) -> bool:
+    """Return whether an experiment runs a version of the user's project. Others load no code for that."""
+    return config.model == "external"
+
+
 def expect_same_variables(named: NamedPlan) -> None:
     """Check that the runs which an experiment has already have read today's variables.
 
     Raises:
         ConfigurationError: they have not.
     """
-    if named.use is not None and named.use.existing is not None:
-        versions = ProjectVersions.of(load_model(named.config.model))
-        with opened(named.config.workspace) as (_, ledger):
-            for settings in _one_of_each_version(named):
-                versions.expect_same_variables(ledger, settings, named.name)
+    if named.use is None or named.use.existing is None or not is_frozen(named.config):
+        return
+    from quorumlab.sim_core.user_models.reuse.stored_use import changed_variables_of
+
+    with opened(named.config.workspace) as (_, ledger):
+        for settings in _one_of_each_version(named):
+            if names := changed_variables_of(ledger, settings.code, named.name):
+                raise ConfigurationError(
+                    f"the runs of {named.name} have read {listed(names)}, which is different now",
+                    advice="Restore it, or use quorumlab run to simulate with the current values",
+                )
 
 
 def renewals(named: NamedPlan, say: Say) -> dict[str, dict[str, str]]:
@@ -59,15 +69,17 @@ def renewals(named: NamedPlan, say: Say) -> dict[str, dict[str, str]]:
     Raises:
         ConfigurationError: a stored run cannot be repeated.
     """
-    if named.use is None or not hasattr(named.config, "frozen"):
+    if named.use is None or not is_frozen(named.config):
         return {}
-    versions = ProjectVersions.of(load_model(named.config.model))
     found = {}
     with opened(named.config.workspace) as (_, ledger):
         for settings in _one_of_each_version(named):
             if _has_changed(ledger, named, settings, say):
+                from quorumlab.sim_core.user_models.running.repeated_run import renewed_version
+
                 say(DIFFERS)
-                found[vars(settings)["frozen"]] = versions.renewal(settings)
+                version = renewed_version(settings)
+                found[settings.frozen] = {"code": version.code, "frozen": version.id}
     return found
 
 
@@ -86,15 +98,19 @@ def with_renewals(
     return new, renewed
 
 
-def _one_of_each_version(named: NamedPlan) -> list[ModelSettings]:
-    return list({getattr(each, "frozen", None): each for each in named.plan.configs}.values())
+def _one_of_each_version(named: NamedPlan) -> list[Any]:
+    return list({vars(each)["frozen"]: each for each in named.plan.configs}.values())
 
 
-def _has_changed(ledger: Ledger, named: NamedPlan, settings: ModelSettings, say: Say) -> bool:
-    versions = ProjectVersions.of(load_model(named.config.model))
-    candidates = versions.runs_to_repeat(ledger, settings)
+def _has_changed(ledger: Ledger, named: NamedPlan, settings: Any, say: Say) -> bool:
+    from quorumlab.sim_core.user_models.reuse.stored_use import runs_to_repeat
+    from quorumlab.sim_core.user_models.settings.external import name_of
+
+    candidates = runs_to_repeat(ledger, settings.code, name_of(settings.program))
     if not candidates or _only_draws(ledger, named):
         return False
+    from quorumlab.sim_core.user_models.running.repeated_run import repeated
+
     wanted = set(named.plan.runs.run_keys())
     for name, key in sorted(candidates, key=lambda pair: pair[1] not in wanted):
         experiment = ledger.experiment(name)
@@ -107,11 +123,11 @@ def _has_changed(ledger: Ledger, named: NamedPlan, settings: ModelSettings, say:
     say(REPEATING)
     folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
     stored = RunContent.of_result(row.summary or {}, row.details, folder)
-    again = versions.repeated(spec, settings)
+    again = repeated(spec, settings)
     if not compare_contents(replace(stored, head=row.ledger_head), again).differences:
         return False
     goes_on = name == named.name and not named.is_complete
-    return not (goes_on and compare_contents(again, versions.repeated(spec, settings)).differences)
+    return not (goes_on and compare_contents(again, repeated(spec, settings)).differences)
 
 
 def _only_draws(ledger: Ledger, named: NamedPlan) -> bool:

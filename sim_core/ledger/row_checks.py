@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.earlier.settings import FIRST_MODEL, upgrade_sett
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.model import Model, Note
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import ABSENT, experiment_config, stored_model
 from quorumlab.sim_core.runs.plan import Label, Point
 from quorumlab.sim_core.runs.run_row import RunRow, Seconds, StoredState, Text
@@ -141,7 +141,7 @@ def model_of(run: Mapping[str, Any]) -> Model:
 
 def how_it_runs(experiment: Experiment) -> Sequence[Note]:
     """Return what the model says about how an experiment's first point is run."""
-    model = Provenance.of(stored_model(experiment.config["model"]))
+    model = Project.of(stored_model(experiment.config["model"]))
     return model.how_it_runs(experiment.first_point)
 
 

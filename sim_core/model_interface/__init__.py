@@ -18,7 +18,8 @@ Terms
 - A `Simulation` is one or more replicates of the same settings while they run (`simulation`). Each
   call of its `advance` returns a `Progress` for each replicate.
 - A *capability* is an optional part of the interface, such as knowing the size of a run. A model
-  offers one by inheriting from its class. `capabilities` lists them all.
+  offers one by inheriting from its class. `capabilities` has those for plug-ins, and `project` the
+  one for models that run a user's own code.
 
 The order of calls
 ------------------

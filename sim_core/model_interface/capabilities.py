@@ -26,8 +26,7 @@ Each capability answers one question. Its main caller is in parentheses.
 - `Hashing`: how are the rows of a step hashed? (`ledger/checks/verify.py`)
 - `OwnEntries`: which rows does a step store? (`runs/simulate.py`)
 
-Further capabilities have modules of their own: `lengths`, `provenance`, `recording`, `seeds`,
-`warm_ups` and `sim_core/project_versions.py`.
+These are public, as `quorumlab.capabilities`. What only users' models need is in `project`.
 """
 
 from __future__ import annotations
@@ -89,15 +88,6 @@ class Preparation(Capability):
 
         It is called before the runs are entered in the ledger, and not in a dry run.
         """
-
-
-class OwnLength(Capability):
-    """A setting other than `simulation.steps` decides the horizon, as AgentPy's parameter `steps` does."""
-
-    def own_steps(self, values: Mapping[str, Any]) -> float | None:
-        """Return the number of steps that completed values ask for, or None if they leave it open."""
-        del values
-        return None
 
 
 class Sizing(Capability):

@@ -1,6 +1,6 @@
 """The lengths of runs that `simulation.steps` does not give.
 
-A model's own settings may say how many steps a run takes (`capabilities.OwnLength`). Or nobody knows it before
+A model's own settings may say how many steps a run takes (`Project.own_steps`). Or nobody knows it before
 the run has ended. Such an *open run* has the horizon `OPEN`:
 
 - The engine treats it as any other run that stops early. Its segments end at checkpoints, and the last

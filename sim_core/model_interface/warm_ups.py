@@ -1,4 +1,4 @@
-"""What the engine asks of a model whose warm-ups it keeps in the ledger.
+"""The names of an intervention's settings, and the description of a warm-up.
 
 A *warm-up* is the part of a run before its intervention. `runs/warm_ups.py` explains how runs share one.
 """
@@ -6,10 +6,7 @@ A *warm-up* is the part of a run before its intervention. `runs/warm_ups.py` exp
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, ClassVar, NamedTuple
-
-from quorumlab.sim_core.model_interface.capabilities import Capability
-from quorumlab.sim_core.model_interface.simulation import Arrays
+from typing import Any, NamedTuple
 
 INTERVENTION = "intervention"
 """The section of the settings that holds a change in mid-run. The engine knows this name for all
@@ -32,23 +29,3 @@ class WarmUp(NamedTuple):
     version: str = ""
     """The version of the model's code. It is no part of `settings`, since an edit may concern only
     later steps."""
-
-
-class StoredWarmUps(Capability):
-    """The model takes a checkpoint at the step of its intervention, from which other runs can start."""
-
-    stores_warm_ups: ClassVar[bool] = False
-
-    def warm_up_of(self, identity: Mapping[str, Any]) -> WarmUp:
-        """Return the warm-up of a run, given the settings that its key hashes."""
-        return WarmUp(identity, None)
-
-    def state_for_branch(
-        self, settings: Any, state: Arrays, *, is_same_version: bool
-    ) -> Arrays | None:
-        """Return another run's state for a run with these settings. None if it must not start there."""
-        return None
-
-    def without_checkpoints(self, settings: Any) -> Any:
-        """Return settings with which the same run neither takes a checkpoint nor resumes from one."""
-        return settings

@@ -23,9 +23,9 @@ from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.lengths import stored_steps
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.model_interface.seeds import PointSeeds, SingleSeed, is_factor
+from quorumlab.sim_core.model_interface.seeds import PointSeeds, is_factor
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.results.means.measurements import resources_behind
 from quorumlab.sim_core.results.outcomes.expressions import with_expressions
@@ -225,8 +225,7 @@ class _RecordMaker:
         self._is_deterministic = comparison.deterministic
         config = experiment.config
         model = stored_model(experiment.config["model"])
-        self._provenance = Provenance.of(model)
-        self._seeded = SingleSeed.of(model)
+        self._project = Project.of(model)
         self._seeds_per_draw = config.get("uncertainty", {}).get("seeds", 1)
         self._has_given_seeds = bool(config.get("experiment", {}).get("seeds"))
         self._columns = MetricColumns()
@@ -274,7 +273,7 @@ class _RecordMaker:
             mlflow_run_id=row.mlflow_run_id,
             published=row.published,
             error=row.error,
-            details=self._provenance.details_for(point.settings, row.details),
+            details=self._project.details_for(point.settings, row.details),
             meanings=self._meanings,
             further_steps=row.timed_steps - row.steps_done,
             scales=self._scales.setdefault(tuple(scales.items()), scales),
@@ -283,7 +282,7 @@ class _RecordMaker:
             drawn=drawn,
             attempt=row.attempt,
             timed_by=self._timers.setdefault(timed_by, timed_by),
-            model_seed=self._seeded.received_seed(point.settings, row.seed, row.replicate),
+            model_seed=self._project.received_seed(point.settings, row.seed, row.replicate),
             seed_is_given=self._has_given_seeds,
             is_deterministic=self._is_deterministic,
             origin=point.origin,
@@ -330,12 +329,11 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
     if n_open and experiment.state == State.INTERRUPTED:
         text = f"{name} lacks the result of {n_open:,} of its runs; to get them: quorumlab resume {name}"
         yield Doubt("unfinished", text, (name,))
-    model = Provenance.of(stored_model(config["model"]))
+    model = Project.of(stored_model(config["model"]))
     yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
     if not model.is_current(config) and is_before_0_8(experiment.environment):
         yield EARLIER_RELEASE
-    seeded = SingleSeed.of(stored_model(config["model"]))
-    yield from seeded.shared_seed_doubts(seeds_of_points(experiment, rows))
+    yield from model.shared_seed_doubts(seeds_of_points(experiment, rows))
     shared = shared_seed_doubt(config)
     details = (model.details_for(_settings_of(experiment, row.point), row.details) for row in rows)
     is_exact = all(row.details.get("draws_nothing") for row in rows)

@@ -43,8 +43,8 @@ from quorumlab.sim_core.model_interface.capabilities import (
     PointNames,
     Sizing,
 )
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import expect_metrics, expect_storable, load_model
-from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns, Replicates
 from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.points.point_values import Scalar, differing_settings
@@ -318,7 +318,7 @@ def _check_own_seeds(
                 key="experiment.seeds",
             )
     for point in points:
-        SingleSeed.of(load_model(point.model)).expect_seeds(point, seeds)
+        Project.of(load_model(point.model)).expect_seeds(point, seeds)
 
 
 def _has_seed_per_point(config: ExperimentConfig) -> bool:

@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.capabilities import OwnLength
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.runs.points.derived import ABSENT, INTERPOLATIONS, part_at, with_values
@@ -52,7 +52,7 @@ def with_given(settings: Mapping[str, Any], given: Mapping[str, Any]) -> dict[st
 
 def own_steps(values: Mapping[str, Any]) -> float | None:
     """Return the number of steps that a model's own parameters ask for, if they do."""
-    return OwnLength.of(load_model(values["model"])).own_steps(values)
+    return Project.of(load_model(values["model"])).own_steps(values)
 
 
 def drawn_ends(config: ExperimentConfig) -> dict[str, list[Any]]:

@@ -31,8 +31,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from quorumlab.sim_core.model_interface.capabilities import Branching
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.simulation import Arrays
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, encode
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.steps.hash_chain import first_hash
@@ -60,7 +60,7 @@ class Branch(NamedTuple):
 
 def warm_up_end(spec: RunSpec) -> int | None:
     """Return the step of the checkpoint that a run stores for others, if there is one."""
-    if not StoredWarmUps.of(spec.model).stores_warm_ups:
+    if not Project.of(spec.model).stores_warm_ups:
         return None
     return Branching.of(spec.model).change_step(spec.resolved().config)
 

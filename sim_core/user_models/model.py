@@ -18,7 +18,7 @@ because adding rows to a stored run would change a finished result.
 The number of steps is in the key if a longer run may begin otherwise than a shorter one. A class that
 is stepped never learns how many steps it will take, so its run of 100 steps can be extended to 200.
 
-The other capabilities come from mixins, such as `ExternalBranching` in `branching.py`.
+The methods of `Project` come from four mixins: for versions, seeds, tables and warm-ups.
 """
 
 from __future__ import annotations
@@ -33,7 +33,6 @@ from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.model_interface.capabilities import (
     Checkpointing,
     Hashing,
-    OwnLength,
     Placement,
     PointNames,
     Preparation,
@@ -74,7 +73,6 @@ from quorumlab.sim_core.user_models.parameters.checks import expect_usable
 from quorumlab.sim_core.user_models.parameters.given import given_parameters, missing
 from quorumlab.sim_core.user_models.process.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.process.request import binding_of, edited_files
-from quorumlab.sim_core.user_models.project_versions import ExternalVersions
 from quorumlab.sim_core.user_models.reuse.frozen import (
     SOURCE_KEYS,
     expect_unchanged,
@@ -129,10 +127,8 @@ class External(
     SeedCheck,
     Rehearsing,
     Hashing,
-    OwnLength,
     ExternalBranching,
     ExternalProvenance,
-    ExternalVersions,
     ExternalRecording,
     ExternalSeed,
 ):

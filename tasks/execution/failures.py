@@ -6,7 +6,7 @@ import threading
 from pathlib import Path
 
 from quorumlab.sim_core.ledger.row_checks import label_of
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -60,7 +60,7 @@ class Failures:
 
 def can_debug(settings: ModelSettings) -> bool:
     """Return whether the debugger can show a failure of a run with these settings."""
-    return Provenance.of(stored_model(settings.model)).can_debug(settings)
+    return Project.of(stored_model(settings.model)).can_debug(settings)
 
 
 def debug_command(run_key: str, workspace: Path) -> str:

@@ -18,8 +18,8 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.ledger.tables import CHECKPOINTS, RUNS
 from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.simulation import Arrays
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, Stored, decode
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.signatures import verified
@@ -52,7 +52,7 @@ class WarmUps:
     def __init__(self, session: Session, model: Model) -> None:
         """Read the model's attempts from the ledger, and index those that have a checkpoint."""
         self._session = session
-        self._model = StoredWarmUps.of(model)
+        self._model = Project.of(model)
         self._leaders = defaultdict[str, dict[int, _Leader]](dict)
         """The attempts with a saved warm-up, by the hash of its settings, seed and replicate."""
         self.resumable: set[str] = set()

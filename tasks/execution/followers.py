@@ -47,7 +47,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -368,7 +368,7 @@ class Followers:
 
     def _trust_of(self, spec: RunSpec) -> _Trust:
         if spec.point not in self._trust_by_point:
-            model_hash = content_hash(Provenance.of(spec.model).code_versions(spec.identity))
+            model_hash = content_hash(Project.of(spec.model).code_versions(spec.identity))
             if model_hash not in self._trusts:
                 experiment = self._session.experiment()
                 experiment_hash = content_hash([model_hash, experiment.name, experiment.created_at])

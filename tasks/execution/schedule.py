@@ -43,7 +43,7 @@ from itertools import chain
 
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.warm_ups import waves, with_witness
 from quorumlab.sim_core.runs.worker.batch import may_share_steps, prefix_batches, prefix_groups
@@ -461,7 +461,7 @@ class Schedule:
 def has_warm_ups(points: Sequence[Sequence[RunSpec]]) -> bool:
     """Return whether some of these runs may start from the stored warm-ups of other runs."""
     firsts = [runs[0] for runs in points]
-    return StoredWarmUps.of(firsts[0].model).stores_warm_ups and may_share_steps(firsts)
+    return Project.of(firsts[0].model).stores_warm_ups and may_share_steps(firsts)
 
 
 def _unit_runs(points: Sequence[Sequence[RunSpec]], n_workers: int) -> int:

@@ -49,7 +49,7 @@ from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.run_files import FilePart
@@ -272,7 +272,7 @@ class _Work:
         followers = self._context.followers
         refusal = followers.refusal(spec) if followers else None
         if refusal is not None and refusal.finding is Finding.DIFFERS:
-            config = StoredWarmUps.of(spec.model).without_checkpoints(spec.config)
+            config = Project.of(spec.model).without_checkpoints(spec.config)
             spec = replace(spec, config=config)
         elif not (followers and followers.starts_over(spec)) and claim.checkpoints:
             with about_run(spec), session.telemetry.operations.timed("checkpoint.read"):

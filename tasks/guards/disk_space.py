@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.run_queries import parts_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.attempts import attempts_at
 from quorumlab.sim_core.ledger.stored_runs.choice import with_result
-from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
+from quorumlab.sim_core.model_interface.project import Project, TableSizes
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -125,7 +125,7 @@ def _measure_table_sizes(points: Mapping[int, RunSpec]) -> dict[int, TableSizes]
         if (number > 1 and (is_late or not is_chosen)) or (is_late and not is_chosen):
             break
         spec = points[point].resolved()
-        model = Recording.of(spec.model)
+        model = Project.of(spec.model)
         poll = partial(_check_deadline, time.monotonic() + min(spec.max_seconds, MOST_SECONDS))
         if model.may_have_tables(spec.config) and (sizes := model.table_sizes(spec.config, poll)):
             sizes_by_point[point] = sizes

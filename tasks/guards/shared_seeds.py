@@ -15,14 +15,9 @@ from contextlib import contextmanager
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model, stored_model
-from quorumlab.sim_core.model_interface.seeds import (
-    ENOUGH_RUNS,
-    SHARED_SEED,
-    PointSeeds,
-    SingleSeed,
-    is_factor,
-)
+from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, PointSeeds, is_factor
 from quorumlab.sim_core.results.stored_runs import seeds_of_points
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
@@ -40,7 +35,7 @@ def expect_own_seeds_ahead(config: ExperimentConfig, plan: Plan) -> None:
     stored = config.model_dump(mode="json")
     if (of_design := shared_seed_doubt(stored)) is not None:
         raise ConfigurationError(of_design, code=SHARED_SEED)
-    model = SingleSeed.of(load_model(config.model))
+    model = Project.of(load_model(config.model))
     if not model.may_fix_seeds:
         return
     columns = config.uncertainty.columns()
@@ -63,7 +58,7 @@ def expect_own_seeds(session: Session, *, is_complete: bool) -> None:
     Raises:
         ConfigurationError: they do.
     """
-    model = SingleSeed.of(stored_model(session.config.model))
+    model = Project.of(stored_model(session.config.model))
     if model.may_fix_seeds:
         rows = session.ledger.runs_of(session.name, begun_only=True)
         points = seeds_of_points(session.experiment(), rows)

@@ -17,7 +17,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
 from quorumlab.sim_core.results.records.record import (
@@ -188,7 +188,7 @@ def _experiment_changes(*experiments: Experiment) -> list[str]:
 
 
 def _file_changes(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
-    provenance = Provenance.of(stored_model(new.config["model"]))
+    provenance = Project.of(stored_model(new.config["model"]))
     changes = provenance.changed_files(ledger.workspace, old.config, new.config)
     if old.environment.get("model_version") != new.environment.get("model_version"):
         changes.append("the installed model changed")
@@ -203,7 +203,7 @@ def _setting_changes(
     earlier = _settings_per_label(before)
     later = _settings_per_label(after)
     changes = list[str]()
-    model = Provenance.of(stored_model(after[0].config["model"]))
+    model = Project.of(stored_model(after[0].config["model"]))
     file_keys = {*model.version_keys} - {model.name_key}
     for label, old_label in partners.items():
         old_settings = earlier[old_label]

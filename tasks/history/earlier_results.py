@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED, State
@@ -61,7 +61,7 @@ def _experiments_of_command(session: Session) -> list[Experiment]:
     generated = re.compile(rf"{re.escape(config.experiment.title)}-[0-9a-f]{{8}}")
     if not generated.fullmatch(session.name):
         return [e for e in experiments if session.name in (e.name, e.environment.get(FORMER_NAME))]
-    key = Provenance.of(stored_model(config.model)).name_key
+    key = Project.of(stored_model(config.model)).name_key
     program = getattr(config, key)
     code_hash = getattr(config, "code", None)
     same_model = [

@@ -38,7 +38,7 @@ from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
 from quorumlab.sim_core.methods.choice import continuation_of, method_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.capabilities import PointNames
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.points.draws import DRAWN
@@ -105,7 +105,7 @@ class Growth:
         existing = self._existing
         config = self._config
         is_same_model = existing.config["model"] == config.model
-        model = Provenance.of(load_model(config.model))
+        model = Project.of(load_model(config.model))
         if is_same_model and model.is_current(vars(config)) != model.is_current(existing.config):
             return (
                 f"{existing.name} has the runs of an earlier release, which new runs may not match"
@@ -157,7 +157,7 @@ class Growth:
             keys = {key for key in before | current if before.get(key) != current.get(key)} - {
                 DRAWN
             }
-            if keys and (reason := Provenance.of(model).why_outdated(existing.name, keys)):
+            if keys and (reason := Project.of(model).why_outdated(existing.name, keys)):
                 return reason
         return None
 
@@ -215,7 +215,7 @@ def _upgrades(experiment: Experiment) -> str:
 
 
 def _changed_files(existing: Experiment, config: ExperimentConfig) -> list[str]:
-    provenance = Provenance.of(load_model(config.model))
+    provenance = Project.of(load_model(config.model))
     return provenance.changed_files(config.workspace, existing.config, config.model_dump())
 
 
@@ -225,7 +225,7 @@ def _input_conflicts(
     """Describe each change to the inputs that is forbidden in every kind of study."""
     conflicts = []
     if files := _changed_files(existing, config):
-        provenance = Provenance.of(load_model(config.model))
+        provenance = Project.of(load_model(config.model))
         are_added = provenance.has_only_added_files(
             config.workspace, existing.config, config.model_dump()
         )

@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.earlier.settings import FIRST_MODEL
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.keep_old import FORMER_NAME
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.settings.experiment import CallersPlace, TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import MARK
@@ -114,7 +114,7 @@ def group_name(experiment: Experiment) -> str:
     prefix = config.get("tracking", {}).get("prefix", "")
     if title != UNTITLED or config["model"] == FIRST_MODEL:
         return str(prefix + title)
-    name = Provenance.of(stored_model(config["model"])).source_of(None, config).short_name
+    name = Project.of(stored_model(config["model"])).source_of(None, config).short_name
     title = re.sub(r"[^\w-]+", "-", name).strip("-")[:64] or UNTITLED
     return str(prefix + title)
 

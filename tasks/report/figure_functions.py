@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.project import project_folder
@@ -67,7 +67,7 @@ def project_of(config: ExperimentConfig, workspace: Path) -> Path:
     functions, the current folder and the one around the workspace are tried.
     """
     files = [function.rpartition(":")[0] for function in config.figure_functions.values()]
-    own = ProjectVersions.of(load_model(config.model)).working_folder(config, workspace.absolute())
+    own = Project.of(load_model(config.model)).working_folder(config, workspace.absolute())
     for folder in filter(None, (own, project_folder(), workspace.absolute().parent)):
         if folder.is_dir() and all((folder / file).is_file() for file in files):
             return folder

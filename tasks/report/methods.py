@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.model_interface.lengths import OPEN
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.prose import Cited, equations, span_of
@@ -37,7 +37,7 @@ def methods_of(
     """
     sentences = [
         _describe_model(records, config, origin),
-        *SingleSeed.of(stored_model(config.model)).seed_sentences(config),
+        *Project.of(stored_model(config.model)).seed_sentences(config),
         *_describe_outcomes(config),
         *found.methods,
     ]

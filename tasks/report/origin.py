@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.ledger.row_checks import how_it_runs
 from quorumlab.sim_core.model_interface.model import Note
-from quorumlab.sim_core.model_interface.provenance import Provenance, Source
+from quorumlab.sim_core.model_interface.project import Project, Source
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.runs.points.point_values import flatten
@@ -53,7 +53,7 @@ class Origin(NamedTuple):
 
 def source_of(experiment: Experiment, workspace: Path) -> Source:
     """Return the `Source` that identifies the model code of an experiment's first point."""
-    model = Provenance.of(stored_model(experiment.config["model"]))
+    model = Project.of(stored_model(experiment.config["model"]))
     return model.source_of(workspace, experiment.first_point)
 
 

@@ -34,7 +34,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
 )
 from quorumlab.sim_core.model_interface.entries import Entries
 from quorumlab.sim_core.model_interface.model import Model, Note
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.simulation import (
     Arrays,
     ExecutionOptions,
@@ -76,7 +76,7 @@ class Network(
     Placement,
     Hashing,
     OwnEntries,
-    Provenance,
+    Project,
 ):
     """Nodes monitor traffic, propose attack signatures, vote on them and block confirmed attacks."""
 

@@ -26,8 +26,8 @@ from sqlalchemy import Connection, delete, select, tuple_
 
 from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.tables import CHECKPOINTS, LINK_TABLES, RUNS
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.checkpoints import Stored
 from quorumlab.sim_core.runs.run_row import WITH_RESULT
 
@@ -69,7 +69,7 @@ def ends_of_warm_ups(connection: Connection, runs: Sequence[int]) -> set[tuple[i
     for part in in_parts(runs):
         identities = select(RUNS.c.id, RUNS.c.config).where(among(RUNS.c.id, part))
         for run, identity in connection.execute(identities):
-            model = StoredWarmUps.of(stored_model(identity["model"]))
+            model = Project.of(stored_model(identity["model"]))
             if end := model.warm_up_of(identity).end:
                 found.add((run, end))
     return found

@@ -42,7 +42,7 @@ from collections.abc import Sequence
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.stored_runs.attempts import Attempt, Result
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -56,7 +56,7 @@ def with_result(spec: RunSpec, attempts: Sequence[Attempt]) -> Attempt | None:
             attempt.result is not None
             and (is_own_result(spec, attempt) or _can_share(spec, attempt, attempt.result))
             and _has_detail(spec, attempt)
-            and Provenance.of(spec.model).can_reuse(vars(spec.config), attempt.result.details)
+            and Project.of(spec.model).can_reuse(vars(spec.config), attempt.result.details)
         ):
             return attempt
     return None
@@ -71,7 +71,7 @@ def _can_share(spec: RunSpec, attempt: Attempt, result: Result) -> bool:
     ) is None:  # the model keeps no files there
         return True
     folder = RunFiles(workspace.expanduser()).of(spec.run_key, spec.steps, attempt.number)
-    return Provenance.of(spec.model).can_share(spec.config, result.details, folder)
+    return Project.of(spec.model).can_share(spec.config, result.details, folder)
 
 
 def is_own_result(spec: RunSpec, attempt: Attempt) -> bool:

@@ -17,8 +17,9 @@ from itertools import product
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.hashing import canonical_json
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION, StoredWarmUps
+from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.points.derived import ABSENT
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
@@ -46,7 +47,7 @@ def change_step(run: RunRecord) -> int | None:
     """Return the step of a run's intervention, or None unless it is a user's model with one."""
     if INTERVENTION not in run.config:
         return None
-    model = StoredWarmUps.of(stored_model(run.config["model"]))
+    model = Project.of(stored_model(run.config["model"]))
     return model.warm_up_of(_identity(run)).end
 
 
@@ -134,7 +135,7 @@ class _Treated(NamedTuple):
     def of(cls, run: RunRecord) -> _Treated:
         identity = _identity(run)
         step = change_step(run)
-        model = StoredWarmUps.of(stored_model(run.config["model"]))
+        model = Project.of(stored_model(run.config["model"]))
         start = canonical_json([model.warm_up_of(identity).settings, run.pairing, run.horizon])
         changes = {}
         for name in run.details.get("changed", ()):

@@ -30,8 +30,8 @@ from quorumlab.sim_core.errors import Interrupted, QuorumlabError
 from quorumlab.sim_core.model_interface.capabilities import Branching, LookAhead, OwnEntries, Sizing
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.simulation import RemoteObject, Replicate
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
 from quorumlab.sim_core.runs.run_files import FilePart, parts_of
 from quorumlab.sim_core.runs.simulate import (
@@ -209,7 +209,7 @@ def may_share_steps(specs: Sequence[RunSpec]) -> bool:
 
 def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
     """Group the runs that must be in one batch to share their common prefix. See `prefix_groups`."""
-    if specs and StoredWarmUps.of(specs[0].model).stores_warm_ups:
+    if specs and Project.of(specs[0].model).stores_warm_ups:
         return [[spec] for spec in specs]
     return prefix_groups(specs)
 

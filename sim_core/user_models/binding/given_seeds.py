@@ -6,12 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.model_interface.seeds import (
-    ENOUGH_RUNS,
-    SHARED_SEED,
-    PointSeeds,
-    SingleSeed,
-)
+from quorumlab.sim_core.model_interface.project import Project
+from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, PointSeeds
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.parameters import shared_seeds
@@ -23,7 +19,7 @@ KEY = "experiment.seeds"
 LEFT_OUT = "so intervals and p-values leave out the randomness that comes from them"
 
 
-class ExternalSeed(SingleSeed):
+class ExternalSeed(Project):
     """The seed of a user's model."""
 
     may_fix_seeds = True

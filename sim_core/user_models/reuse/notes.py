@@ -9,9 +9,9 @@ from typing import Any
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_interface.registry import experiment_config
+from quorumlab.sim_core.model_interface.project import Project
+from quorumlab.sim_core.model_interface.registry import experiment_config, stored_model
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.reuse.provenance import binding_notes
 from quorumlab.sim_core.user_models.settings.binding_words import CHANGE, change_in_words
 from quorumlab.sim_core.user_models.settings.intervention import SECTION
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES
@@ -37,7 +37,8 @@ def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
     config = experiment.config
     if (version := version_of(ledger.workspace, config)) is None:
         return
-    lines = {line.title: line.text for line in binding_notes(experiment.first_point)}
+    binding = Project.of(stored_model(config["model"])).how_it_runs(experiment.first_point)
+    lines = {line.title: line.text for line in binding}
     if lines:
         lines |= _change_line(experiment)
         yield "\n".join(f"{title:<9}{text}" for title, text in lines.items())

@@ -1,6 +1,6 @@
 """What the stored experiments of a user's model say about the code that they ran.
 
-The engine asks these questions of any model, through `Provenance`. Two of them are the last test before a
+The engine asks these questions of any model, through `Project`. Two of them are the last test before a
 stored result is reused (`ledger/stored_runs/choice.py`), after `code_hash.py` has chosen the code hash. `can_reuse` is asked
 for every result, and `can_share` also for each that the experiment does not have yet.
 """
@@ -10,12 +10,15 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path, PurePath
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.model_interface.model import Note
-from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
+from quorumlab.sim_core.model_interface.project import Project, Source, Stored
+from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.parameters.shared_seeds import without_seed_doubts
@@ -33,6 +36,9 @@ from quorumlab.sim_core.versions.store import (
 )
 from quorumlab.sim_core.versions.use import Contents, UsedFiles
 
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+
 EARLIER_LENGTH = 100
 CUT_OFF = Doubt(
     "cut-off",
@@ -41,7 +47,7 @@ CUT_OFF = Doubt(
 )
 
 
-class ExternalProvenance(Provenance):
+class ExternalProvenance(Project):
     """Reads the program, its version and its binding from stored settings."""
 
     name_key = "program"
@@ -91,6 +97,14 @@ class ExternalProvenance(Provenance):
         """Return whether all of `changed_files` are files that the old experiment did not have."""
         return has_only_added_files(workspace, old, new)
 
+    def working_folder(self, config: ExperimentConfig, workspace: Path) -> Path | None:
+        """Return the folder of the version that the settings name, if the workspace still has it."""
+        store = VersionStore(workspace)
+        with suppress(WorkspaceError):
+            if frozen := getattr(config, "frozen", None):
+                return store.start_of(store.version(frozen))
+        return None
+
     def can_reuse(self, settings: Stored, details: Stored) -> bool:
         """Return whether a stored run would find the same files in the version that the settings name.
 
@@ -137,9 +151,26 @@ class ExternalProvenance(Provenance):
             return f"the model's runs now end or are read in another way than those of {experiment}"
         return None
 
+    def notes_before_registering(self, ledger: Ledger, name: str, config: Stored) -> Sequence[str]:
+        """Name the changed files that no stored run has used."""
+        # Imported late, because workers do not need the ledger.
+        from quorumlab.sim_core.user_models.reuse.notes import unused_changes
+
+        return unused_changes(ledger, name, config)
+
+    def notes_after_registering(self, ledger: Ledger, name: str) -> Sequence[str]:
+        """Show the binding, and what has changed since the last version."""
+        from quorumlab.sim_core.user_models.reuse.notes import version_notes
+
+        return list(version_notes(ledger, name))
+
     def how_it_runs(self, config: Stored) -> Sequence[Note]:
-        """Return the binding in words."""
-        return binding_notes(config)
+        """Return the binding in words. Experiments from before 0.3.0 have none."""
+        if not config.get("binding"):
+            return []
+        values = {key: config[key] for key in ExternalSettings.model_fields.keys() & config.keys()}
+        settings = validated(ExternalSettings, values)
+        return [Note(title, text) for title, text in binding_lines(settings, binding_of(settings))]
 
     def details_for(self, settings: Stored, details: dict[str, Any]) -> dict[str, Any]:
         """Leave out the warnings about shared seeds (`shared_seeds.py`), and two guesses of earlier releases.
@@ -180,15 +211,6 @@ def _agrees(workspace: Path, frozen: str, record: str) -> bool:
 def _contents(workspace: Path, frozen: str) -> Contents | None:
     version = version_of(workspace, {"frozen": frozen})
     return None if version is None else Contents(version)
-
-
-def binding_notes(config: Stored) -> list[Note]:
-    """Return the binding of stored settings in words. Experiments from before 0.3.0 have none."""
-    if not config.get("binding"):
-        return []
-    values = {key: config[key] for key in ExternalSettings.model_fields.keys() & config.keys()}
-    settings = validated(ExternalSettings, values)
-    return [Note(title, text) for title, text in binding_lines(settings, binding_of(settings))]
 
 
 def _short_name(program: str) -> str:

@@ -24,17 +24,16 @@ from dataclasses import replace
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Branching
-from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_interface.registry import load_model
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.simulation import Arrays
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps, WarmUp
+from quorumlab.sim_core.model_interface.warm_ups import WarmUp
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, is_within
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.user_models.settings.intervention import SECTION, STEP
 
 
-class ExternalBranching(Branching, StoredWarmUps):
+class ExternalBranching(Branching, Project):
     """Runs branch off at `intervention.step`."""
 
     stores_warm_ups = True
@@ -82,8 +81,7 @@ class ExternalBranching(Branching, StoredWarmUps):
         # Without a record of the used files, nothing shows that the edit has spared the warm-up.
         if not is_same_version and not saved.used:
             return None
-        provenance = Provenance.of(load_model(settings.model))
-        if not provenance.can_reuse(vars(settings), {"used": saved.used}):
+        if not self.can_reuse(vars(settings), {"used": saved.used}):
             return None
         return replace(
             saved,

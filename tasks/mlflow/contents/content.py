@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeGuard
 
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_interface.provenance import Provenance, Source
+from quorumlab.sim_core.model_interface.project import Project, Source
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.frame import runs_frame
 from quorumlab.sim_core.results.means.intervals import Interval
@@ -305,7 +305,7 @@ def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, 
 
     The function caches its results, because most points have the same source.
     """
-    provenance = Provenance.of(stored_model(experiment.config["model"]))
+    provenance = Project.of(stored_model(experiment.config["model"]))
     cached_sources: dict[str, Source] = {}
 
     def source_of(point: Mapping[str, Any]) -> Source:

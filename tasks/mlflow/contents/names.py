@@ -27,7 +27,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.points.point_values import flatten
@@ -97,7 +97,7 @@ def _as_text(value: object) -> str:
 def _to_params_and_tags(
     values: Mapping[str, Any], keys: Mapping[str, str], run: RunRecord
 ) -> Settings:
-    noted = Provenance.of(stored_model(run.config["model"])).noted_keys
+    noted = Project.of(stored_model(run.config["model"])).noted_keys
     settings = Settings({}, {})
     for name in sorted(filter(keys.__contains__, values), key=lambda n: not n.startswith(OWN)):
         text = _as_text(values[name])

@@ -15,7 +15,7 @@ from quorumlab.sim_core.ledger.access import opened, state_of
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
-from quorumlab.sim_core.model_interface.seeds import SingleSeed
+from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.runs.activity import ActivityFiles, Executing
 from quorumlab.sim_core.runs.points.draws import DRAWN
 from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
@@ -133,7 +133,7 @@ def _run_inputs(experiment: Experiment, row: RunRow) -> Iterator[tuple[str, obje
         yield "change", _format_values(fixed)
     if drawn:
         yield "drawn", _format_values(drawn)
-    yield "seed", SingleSeed.of(model_of(row)).received_seed(settings, row.seed, row.replicate)
+    yield "seed", Project.of(model_of(row)).received_seed(settings, row.seed, row.replicate)
 
 
 def _format_values(values: Mapping[str, Any]) -> str:

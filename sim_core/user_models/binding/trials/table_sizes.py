@@ -10,7 +10,7 @@ import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
+from quorumlab.sim_core.model_interface.project import Project, TableSizes
 from quorumlab.sim_core.model_process.protocol import LAST_ONLY, MAX_TABLE_BYTES
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
 from quorumlab.sim_core.user_models.binding.trials.first_steps import first_steps
@@ -19,7 +19,7 @@ from quorumlab.sim_core.user_models.process.request import binding_of
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 
 
-class ExternalRecording(Recording):
+class ExternalRecording(Project):
     """For a class that is stepped. The tables of a function are known only at its end."""
 
     def may_have_tables(self, settings: ExternalSettings) -> bool:
