@@ -12,7 +12,7 @@ becomes `--model shop.py:shop parameters.tills=1,2,3 experiment.replicates=10`.
 1. `api.py` defines `run`, `optimise` and `calibrate`. `plain_arguments.py` converts their arguments
    to overrides. It uses `plain_parameters.py` and `plain_intervention.py` for the values of the
    points.
-2. `notebook/ways.py` decides how the runs get the model. An imported model is identified by its
+2. `flows/python/copying/ways.py` decides how the runs get the model. An imported model is identified by its
    file (`model_objects.py`), after `imported/` has checked that the file still matches the module
    in memory. A model that is defined in a notebook or a script is written to a file by the modules
    in `notebook/`.

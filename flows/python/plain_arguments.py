@@ -20,11 +20,11 @@ from quorumlab.flows.config.overrides import choices_of, override_value, quoted
 from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
+from quorumlab.flows.python.copying.earlier_runs import Place
+from quorumlab.flows.python.copying.model_file import POLICIES
+from quorumlab.flows.python.copying.ways import way_to_the_runs
 from quorumlab.flows.python.load_results import chosen_workspace
-from quorumlab.flows.python.notebook.earlier_runs import Place
 from quorumlab.flows.python.notebook.kernel import is_in_cells
-from quorumlab.flows.python.notebook.model_file import POLICIES
-from quorumlab.flows.python.notebook.ways import way_to_the_runs
 from quorumlab.flows.python.plain_intervention import InterventionArgument
 from quorumlab.flows.python.plain_parameters import Parameters
 from quorumlab.sim_core.errors import ConfigurationError

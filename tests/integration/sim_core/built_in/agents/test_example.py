@@ -9,7 +9,7 @@ from rich.console import Console
 
 import quorumlab
 from quorumlab.flows.cli.commands.init.project import init_project
-from quorumlab.flows.python.model_objects import model_text
+from quorumlab.flows.python.imported.model_objects import model_text
 from quorumlab.mesa import AnomalyModel
 from tests.support.docs.pages import ROOT, blocks_of
 from tests.support.own_models.killed_models import check_resumes

@@ -36,6 +36,29 @@ from types import FunctionType, ModuleType
 import numpy as np
 import psutil
 
+from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.definitions import globals_in
+from quorumlab.flows.python.copying.left_state import is_changed_by
+from quorumlab.flows.python.copying.lookups import (
+    is_of_own_module,
+    module_of,
+    root_of,
+    value_at,
+    word_of,
+    words_in,
+)
+from quorumlab.flows.python.copying.lost_changes import changes_state
+from quorumlab.flows.python.copying.module_parts import ModuleParts, all_parts, parts_in
+from quorumlab.flows.python.copying.repeatable import (
+    OF_A_PROCESS,
+    has_chance,
+    holds_generator,
+    outside_functions,
+    reads_surroundings,
+    varies_in,
+)
+from quorumlab.flows.python.copying.script import Script, statements_in
+from quorumlab.flows.python.copying.set_up import IMMUTABLE, ONLY_MESSAGES, SetUp
 from quorumlab.flows.python.imported.sources import (
     DEFINITIONS,
     FUNCTIONS,
@@ -44,29 +67,6 @@ from quorumlab.flows.python.imported.sources import (
     names_bound_by,
     sources_of,
 )
-from quorumlab.flows.python.notebook.cells import Cells
-from quorumlab.flows.python.notebook.definitions import globals_in
-from quorumlab.flows.python.notebook.left_state import is_changed_by
-from quorumlab.flows.python.notebook.lookups import (
-    is_of_own_module,
-    module_of,
-    root_of,
-    value_at,
-    word_of,
-    words_in,
-)
-from quorumlab.flows.python.notebook.lost_changes import changes_state
-from quorumlab.flows.python.notebook.module_parts import ModuleParts, all_parts, parts_in
-from quorumlab.flows.python.notebook.repeatable import (
-    OF_A_PROCESS,
-    has_chance,
-    holds_generator,
-    outside_functions,
-    reads_surroundings,
-    varies_in,
-)
-from quorumlab.flows.python.notebook.script import Script, statements_in
-from quorumlab.flows.python.notebook.set_up import IMMUTABLE, ONLY_MESSAGES, SetUp
 from quorumlab.sim_core.model_process.calling.facts import SETUP_METHODS
 from quorumlab.sim_core.model_process.calling.unstepped import RUN_METHODS
 

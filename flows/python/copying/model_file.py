@@ -45,16 +45,16 @@ from pathlib import Path
 from types import ModuleType
 
 from quorumlab.flows.archive.privacy import is_secret
+from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.definitions import Definitions, refusing
+from quorumlab.flows.python.copying.draft import Draft
+from quorumlab.flows.python.copying.left_state import Change, LeftState, left_state
+from quorumlab.flows.python.copying.lost_changes import LostChange, aliases_changed, lost_changes
+from quorumlab.flows.python.copying.module_parts import ModuleParts
+from quorumlab.flows.python.copying.set_up import SetUp
+from quorumlab.flows.python.copying.values import copying_iterators
+from quorumlab.flows.python.imported.model_objects import expect_unchanged
 from quorumlab.flows.python.imported.sources import is_own, sources_of
-from quorumlab.flows.python.model_objects import expect_unchanged
-from quorumlab.flows.python.notebook.cells import Cells
-from quorumlab.flows.python.notebook.definitions import Definitions, refusing
-from quorumlab.flows.python.notebook.draft import Draft
-from quorumlab.flows.python.notebook.left_state import Change, LeftState, left_state
-from quorumlab.flows.python.notebook.lost_changes import LostChange, aliases_changed, lost_changes
-from quorumlab.flows.python.notebook.module_parts import ModuleParts
-from quorumlab.flows.python.notebook.set_up import SetUp
-from quorumlab.flows.python.notebook.values import copying_iterators
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.system.folders.project import project_folder

@@ -38,10 +38,10 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.lookups import is_of_own_module, module_of, value_at, words_in
 from quorumlab.flows.python.imported.differences import variables_of
 from quorumlab.flows.python.imported.sources import Source, is_own
-from quorumlab.flows.python.notebook.cells import Cells
-from quorumlab.flows.python.notebook.lookups import is_of_own_module, module_of, value_at, words_in
 
 Place = tuple[str, ...]
 """An access path: a module's name and the steps from there, such as

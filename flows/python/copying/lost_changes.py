@@ -25,6 +25,11 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from types import FunctionType, ModuleType
 from typing import NamedTuple
 
+from quorumlab.flows.python.copying.cell_source import tree_of
+from quorumlab.flows.python.copying.cells import Cells, is_source_of
+from quorumlab.flows.python.copying.lookups import iterated_by, root_of, value_at
+from quorumlab.flows.python.copying.module_parts import ModuleParts
+from quorumlab.flows.python.copying.set_up import CHANGING_METHODS, SetUp
 from quorumlab.flows.python.imported.bytecode import functions_in
 from quorumlab.flows.python.imported.sources import (
     DEFINITIONS,
@@ -33,11 +38,6 @@ from quorumlab.flows.python.imported.sources import (
     names_bound_by,
     sources_of,
 )
-from quorumlab.flows.python.notebook.cell_source import tree_of
-from quorumlab.flows.python.notebook.cells import Cells, is_source_of
-from quorumlab.flows.python.notebook.lookups import iterated_by, root_of, value_at
-from quorumlab.flows.python.notebook.module_parts import ModuleParts
-from quorumlab.flows.python.notebook.set_up import CHANGING_METHODS, SetUp
 from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.text.messages import shortened
 

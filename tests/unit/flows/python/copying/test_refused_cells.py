@@ -3,8 +3,8 @@
 import pytest
 
 from quorumlab import UserError
-from quorumlab.flows.python.notebook.model_file import model_file
-from tests.unit.flows.python.notebook.test_model_file import notebook  # noqa: F401 - a fixture
+from quorumlab.flows.python.copying.model_file import model_file
+from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401 - a fixture
 
 REFUSED = {
     "count changes a nonlocal variable": [

@@ -19,8 +19,8 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.flows.python.copying.cell_source import tree_of
 from quorumlab.flows.python.imported.bytecode import codes_in, functions_in, instructions
-from quorumlab.flows.python.notebook.cell_source import tree_of
 
 MAX_DEPTH = 8
 ANNOTATE = "__annotate_func__"

@@ -15,8 +15,8 @@ import pytest
 
 import quorumlab
 from quorumlab import UserError
-from quorumlab.flows.python.notebook.earlier_runs import ABOUT_TOP_LEVEL
-from quorumlab.flows.python.notebook.model_file import model_file
+from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL
+from quorumlab.flows.python.copying.model_file import model_file
 from tests.support.commands.projects import write
 
 QUICK = (

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.python.model_objects import model_text
+from quorumlab.flows.python.imported.model_objects import model_text
 from quorumlab.sim_core.errors import ConfigurationError
 
 HELPER = "GAIN = 1\nSHIFT = 1\ndef far(): return 1\n"
@@ -216,7 +216,7 @@ def test_what_runs_cannot_import_is_refused():
 
 
 def test_module_must_not_start_its_own_experiment():
-    call = "from quorumlab.flows.python.model_objects import model_text; model_text(f)"
+    call = "from quorumlab.flows.python.imported.model_objects import model_text; model_text(f)"
     with pytest.raises(ConfigurationError, match="line 2 would start the experiment again"):
         imported(f"def f(): return 1\n{call}")
 

@@ -13,7 +13,7 @@ from enum import Enum, auto
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from quorumlab.flows.python.notebook.module_parts import ABOUT_EXISTING
+from quorumlab.flows.python.copying.module_parts import ABOUT_EXISTING
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.settings.external import name_of

@@ -18,8 +18,8 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
+from quorumlab.flows.python.copying.cell_source import parsed, text_of
 from quorumlab.flows.python.imported.sources import FUNCTIONS, is_guard
-from quorumlab.flows.python.notebook.cell_source import parsed, text_of
 
 Position = tuple[int, int]
 """A line and a column."""

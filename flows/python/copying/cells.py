@@ -22,16 +22,16 @@ from importlib.util import resolve_name
 from types import CodeType, FrameType, FunctionType
 from typing import Any
 
-from quorumlab.flows.python.imported.bytecode import functions_in
-from quorumlab.flows.python.imported.sources import FUNCTIONS
-from quorumlab.flows.python.notebook.cell_source import (
+from quorumlab.flows.python.copying.cell_source import (
     marimo_cells,
     parsed,
     text_of,
     tree_of,
     with_private_names,
 )
-from quorumlab.flows.python.notebook.script import Script, statements_in
+from quorumlab.flows.python.copying.script import Script, statements_in
+from quorumlab.flows.python.imported.bytecode import functions_in
+from quorumlab.flows.python.imported.sources import FUNCTIONS
 
 FunctionNode = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 MAIN = "__main__"

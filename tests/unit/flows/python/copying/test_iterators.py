@@ -10,10 +10,10 @@ import numpy as np
 import pytest
 
 from quorumlab import UserError
-from quorumlab.flows.python.notebook.model_file import model_file
+from quorumlab.flows.python.copying.model_file import model_file
 from tests.support.own_models.pickles import dumps, loads
-from tests.unit.flows.python.notebook.test_model_file import notebook  # noqa: F401
-from tests.unit.flows.python.notebook.test_ways import project, script  # noqa: F401
+from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401
+from tests.unit.flows.python.copying.test_ways import project, script  # noqa: F401
 
 IMPORTS = "from itertools import *; from decimal import Decimal; from fractions import Fraction"
 NAMES = vars(itertools) | {"Decimal": Decimal, "Fraction": Fraction, "np": np}

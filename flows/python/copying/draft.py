@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection
 from pathlib import Path
 from types import CodeType, ModuleType
 
-from quorumlab.flows.python.notebook.cells import CannotCarry
+from quorumlab.flows.python.copying.cells import CannotCarry
 
 NAME = "_quorumlab_draft"
 LAZY_ANNOTATIONS = "from __future__ import annotations\n"

@@ -28,9 +28,9 @@ from itertools import chain
 from pathlib import PurePath
 from types import ModuleType
 
+from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.definitions import Definitions, refusing
 from quorumlab.flows.python.imported.sources import DEFINITIONS, is_own, sources_of
-from quorumlab.flows.python.notebook.cells import Cells
-from quorumlab.flows.python.notebook.definitions import Definitions, refusing
 from quorumlab.sim_core.text.messages import shortened
 
 SETTING = re.compile(r"\.(set|use$|enable|disable|register)|config|filter", re.IGNORECASE)

@@ -27,26 +27,26 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.flows.config.overrides import as_name
-from quorumlab.flows.python.model_objects import model_overrides
-from quorumlab.flows.python.notebook.cells import Cells
-from quorumlab.flows.python.notebook.earlier_runs import ABOUT_TOP_LEVEL, Form, Place
-from quorumlab.flows.python.notebook.imported_script import ImportedScript
-from quorumlab.flows.python.notebook.left_state import left_state
-from quorumlab.flows.python.notebook.lost_changes import LostChange, lost_changes
-from quorumlab.flows.python.notebook.model_file import (
+from quorumlab.flows.python.copying.cells import Cells
+from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL, Form, Place
+from quorumlab.flows.python.copying.imported_script import ImportedScript
+from quorumlab.flows.python.copying.left_state import left_state
+from quorumlab.flows.python.copying.lost_changes import LostChange, lost_changes
+from quorumlab.flows.python.copying.model_file import (
     Choices,
     ModelFile,
     expect_no_secret,
     model_file,
     path_of_file,
 )
-from quorumlab.flows.python.notebook.refusals import (
+from quorumlab.flows.python.copying.refusals import (
     refusal_of_guarded_code,
     refusal_of_left_state,
     refusal_of_library_settings,
     refusal_of_lost_changes,
 )
-from quorumlab.flows.python.notebook.set_up import settings_missed_by
+from quorumlab.flows.python.copying.set_up import settings_missed_by
+from quorumlab.flows.python.imported.model_objects import model_overrides
 from quorumlab.sim_core.errors import ConfigurationError, FileWriteError
 from quorumlab.sim_core.text.messages import listed
 

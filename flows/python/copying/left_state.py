@@ -32,11 +32,9 @@ from dataclasses import dataclass, field, replace
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from quorumlab.flows.python.imported.bytecode import codes_in, functions_in
-from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS
-from quorumlab.flows.python.notebook.cell_source import parsed, tree_of
-from quorumlab.flows.python.notebook.cells import Cells, is_source_of
-from quorumlab.flows.python.notebook.lookups import (
+from quorumlab.flows.python.copying.cell_source import parsed, tree_of
+from quorumlab.flows.python.copying.cells import Cells, is_source_of
+from quorumlab.flows.python.copying.lookups import (
     UNKNOWN,
     attribute_of,
     is_of_own_module,
@@ -45,8 +43,10 @@ from quorumlab.flows.python.notebook.lookups import (
     module_of,
     word_of,
 )
-from quorumlab.flows.python.notebook.module_parts import ATOMS, CONTAINERS
-from quorumlab.flows.python.notebook.outline import enclosed_by
+from quorumlab.flows.python.copying.module_parts import ATOMS, CONTAINERS
+from quorumlab.flows.python.copying.outline import enclosed_by
+from quorumlab.flows.python.imported.bytecode import codes_in, functions_in
+from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS
 
 Slot = tuple[int, object]
 """The ID of an object, and an attribute name or key in that object."""

@@ -23,8 +23,7 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS, sources_of
-from quorumlab.flows.python.notebook.lookups import (
+from quorumlab.flows.python.copying.lookups import (
     UNKNOWN,
     is_of_own_module,
     module_of,
@@ -33,7 +32,8 @@ from quorumlab.flows.python.notebook.lookups import (
     word_of,
     words_in,
 )
-from quorumlab.flows.python.notebook.module_parts import all_parts
+from quorumlab.flows.python.copying.module_parts import all_parts
+from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS, sources_of
 
 STEADY_PACKAGES = frozenset(
     {"__main__", "abc", "argparse", "builtins", "collections", "configparser", "copy", "csv"}

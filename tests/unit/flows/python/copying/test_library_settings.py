@@ -7,10 +7,10 @@ import sys
 import pytest
 
 from quorumlab import UserError
-from quorumlab.flows.python.notebook.model_file import model_file
+from quorumlab.flows.python.copying.model_file import model_file
 from tests.support.commands.projects import write
-from tests.unit.flows.python.notebook.test_model_file import notebook  # noqa: F401 - a fixture
-from tests.unit.flows.python.notebook.test_ways import sweep
+from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401 - a fixture
+from tests.unit.flows.python.copying.test_ways import sweep
 
 LIBRARY = """
     class Config:

@@ -10,8 +10,8 @@ import ast
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorumlab.flows.python.model_objects import model_text
-from quorumlab.flows.python.notebook.lost_changes import LostChange
+from quorumlab.flows.python.copying.lost_changes import LostChange
+from quorumlab.flows.python.imported.model_objects import model_text
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.machine.paths import relative_name

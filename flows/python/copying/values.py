@@ -46,17 +46,17 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.flows.python.imported.sources import is_own
-from quorumlab.flows.python.notebook.cells import CannotCarry, Cells
-from quorumlab.flows.python.notebook.draft import Draft
-from quorumlab.flows.python.notebook.module_parts import (
+from quorumlab.flows.python.copying.cells import CannotCarry, Cells
+from quorumlab.flows.python.copying.draft import Draft
+from quorumlab.flows.python.copying.module_parts import (
     CONTAINERS,
     EXISTING,
     ModuleParts,
     Place,
     source_of,
 )
-from quorumlab.flows.python.notebook.outline import outline
+from quorumlab.flows.python.copying.outline import outline
+from quorumlab.flows.python.imported.sources import is_own
 from quorumlab.sim_core.model_process.checkpoints.iterators import ITERATOR_REDUCERS
 from quorumlab.sim_core.system.folders.project import project_folder
 
