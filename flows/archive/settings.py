@@ -135,7 +135,11 @@ def portable(experiment: Experiment, project: ProjectFiles, records: Records) ->
     points = [point | {"settings": moved(point["settings"])} for point in experiment.points]
     points = [
         point
-        | {key: project.paths.removed(point[key]) for key in ("values", "derived") if key in point}
+        | {
+            key: project.paths.removed(point[key])
+            for key in ("values", "derived", "coordinates")
+            if key in point
+        }
         for point in points
     ]
     validation = project.paths.removed(experiment.validation)

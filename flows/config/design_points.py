@@ -18,6 +18,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import following
 from quorumlab.sim_core.runs.points.designs import ends_of, listed_rows, make_design
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -31,6 +32,9 @@ from quorumlab.sim_core.settings.factors import Factor
 from quorumlab.sim_core.settings.outcomes import SECTION as OUTCOMES
 
 MAX_LABEL = 40
+BASE = "base"
+Labelled = tuple[str, Coordinates]
+"""A label, and what it was made from."""
 
 
 def design_points(
@@ -73,7 +77,7 @@ def design_points(
     shared = _shared_sections(base, following(texts_in(written), factors))
     base_values = base.model_dump(mode="json")
     points = []
-    for label, row in zip(labels, rows, strict=True):
+    for (label, coordinates), row in zip(labels, rows, strict=True):
         words = [f"{key}={spell(row[key])}" for key, spell in spellings.items() if key in row]
         values = {key: value for key, value in row.items() if key not in spellings}
         try:
@@ -82,7 +86,8 @@ def design_points(
             given = ", ".join(f"{key}={value}" for key, value in row.items())
             raise ConfigurationError(f"point {label} ({given}): {error}") from error
         composed = composed.model_copy(update=shared) if shared else composed
-        points.append(Point(label=label, settings=changed_settings(base_values, composed)))
+        changed = changed_settings(base_values, composed)
+        points.append(Point(label=label, settings=changed, coordinates=coordinates))
     return points
 
 
@@ -99,30 +104,33 @@ def _shared_sections(base: ExperimentConfig, followers: Iterable[str]) -> dict[s
 
 def _rows_of(
     config: ExperimentConfig,
-) -> tuple[Mapping[str, Factor], list[dict[str, Any]], list[str], str]:
+) -> tuple[Mapping[str, Factor], list[dict[str, Any]], list[Labelled], str]:
     """Return a design's factors, the values and label of each row, and the setting for messages."""
     design = config.design
     place = "design.factors"
-    labels = list[str]()
+    names = list[str]()
     assert not isinstance(design, NoDesign)
     factors: Mapping[str, Factor]
     if isinstance(design, TableDesign):
-        keys, rows, labels, _ = scenarios_of(design, config)
+        keys, rows, names, _ = scenarios_of(design, config)
         columns = zip(keys, zip(*rows, strict=True), strict=True)
         factors = {key: [v for v in column if v is not KEEP] for key, column in columns}
         place = f"design.path={design.path}"
     elif isinstance(design, SampledDesign):
         factors = design.factors
         rows = list(make_design(design, config.experiment.seed).rows)
-        labels = [f"p{number}" for number in range(1, len(rows) + 1)]
     elif isinstance(design, OneAtATimeDesign):
         factors = design.factors
         rows = _one_at_a_time(design, config.model_dump(mode="json"))
     else:
         factors = design.factors
         rows = listed_rows(design)
-    labels = labels or _labels(list(factors), rows)
-    return factors, [given_in(factors, row) for row in rows], labels, place
+    given = [given_in(factors, row) for row in rows]
+    if names:
+        labels = list(zip(names, map(Coordinates.named, names, given), strict=True))
+    else:
+        labels = _numbers(given) if isinstance(design, SampledDesign) else _labels(given)
+    return factors, given, labels, place
 
 
 def _one_at_a_time(design: OneAtATimeDesign, base: Mapping[str, Any]) -> list[tuple[Any, ...]]:
@@ -135,18 +143,24 @@ def _one_at_a_time(design: OneAtATimeDesign, base: Mapping[str, Any]) -> list[tu
     return rows
 
 
-def _labels(keys: Sequence[str], rows: Sequence[Sequence[Any]]) -> list[str]:
+def _labels(rows: Sequence[dict[str, Any]]) -> list[Labelled]:
     """Return a label for each row, made from the row's values.
 
     If any label is too long or not unique, the rows are numbered instead: `p1`, `p2` and so on.
     """
-    labels = [
-        "_".join(_label(k, v) for k, v in zip(keys, row, strict=True) if v is not KEEP) or "base"
-        for row in rows
-    ]
+    labels = ["_".join(map(_label, row, row.values())) or BASE for row in rows]
     if len(set(labels)) < len(rows) or max(map(len, labels)) > MAX_LABEL:
-        return [f"p{number}" for number in range(1, len(rows) + 1)]
-    return labels
+        return _numbers(rows)
+    return list(zip(labels, map(_spelled, rows), strict=True))
+
+
+def _spelled(row: dict[str, Any]) -> Coordinates:
+    choices = tuple(filter(is_group, row))
+    return Coordinates(name="" if row else BASE, swept=row, spelled=tuple(row), choices=choices)
+
+
+def _numbers(rows: Sequence[dict[str, Any]]) -> list[Labelled]:
+    return [(f"p{n}", Coordinates.numbered(f"p{n}", row)) for n, row in enumerate(rows, 1)]
 
 
 def _label(key: str, value: Any) -> str:

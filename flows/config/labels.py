@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 from quorumlab.flows.config.given import Given
+from quorumlab.flows.config.names import names_in
 from quorumlab.flows.config.overrides import as_name
 from quorumlab.flows.config.sweeps import is_choice
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.runs.points.coordinates import Coordinates, mentions
+from quorumlab.sim_core.runs.points.point_values import flatten, plain_name
 from quorumlab.sim_core.runs.points.slices import PART
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY
@@ -107,3 +110,51 @@ def label_of(override: str, change_section: str | None = None) -> str:
         return f"then-{clean.removeprefix('kind-')}"
     name = clean if "." not in group else f"{as_name(group.rsplit('.', 1)[-1])}-{clean}"
     return f"then-{name}" if is_later else name
+
+
+def setting_of(override: str, settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the key that an override sets, with its value among the settings of a point.
+
+    The result is empty if the key holds no single value there, as for a section.
+
+    >>> setting_of("policy@later.policy=lax", {"later": {"policy": {"kind": "lax"}}})
+    {'later.policy': 'lax'}
+    """
+    key = _key_in_settings(override)
+    section = key.partition(".")[0]
+    values = flatten({section: settings.get(section, {})})
+    stored_key = section if key == "parameters.kind" else key
+    return {key: values[stored_key]} if stored_key in values else {}
+
+
+def _key_in_settings(override: str) -> str:
+    if isinstance(override, Given):
+        return override.key
+    key = ".".join(names_in(override.lstrip("~")))
+    group, _, package = key.partition("@")
+    return package if package and "." not in group else key
+
+
+def coordinates_of(
+    override: str, word: str, settings: Mapping[str, Any], *, is_shortened: bool
+) -> Coordinates:
+    """Return what a swept override adds to the coordinates of a point.
+
+    Its word in the label usually spells out its value. Otherwise, the word is a name: that of a
+    policy's function, of a file, or of a group's option that is not called like its `kind`.
+
+    Args:
+        override: The swept override.
+        word: Its word in the label.
+        settings: The complete settings of the point.
+        is_shortened: Whether the word has only a part of the value, see `shortened_paths`.
+    """
+    key = _key_in_settings(override)
+    setting = setting_of(override, settings)
+    is_option = "." not in override.partition("=")[0].partition("@")[0]
+    is_spelled = word == str(setting.get(key)) if is_option else key != APPLY_KEY
+    if setting and is_spelled and not is_shortened:
+        return Coordinates(swept=setting, spelled=(key,), choices=(key,) if is_option else ())
+    swept = setting if setting and not is_option else {key: override.partition("=")[2]}
+    implied = (key,) if setting and mentions(word, key, setting[key]) else ()
+    return Coordinates(name=word, swept=swept, implied=implied)

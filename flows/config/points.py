@@ -25,7 +25,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from quorumlab.flows.config.given import Parts
-from quorumlab.flows.config.labels import label_from, label_of, parts_for, shortened_paths
+from quorumlab.flows.config.labels import (
+    coordinates_of,
+    label_from,
+    label_of,
+    parts_for,
+    setting_of,
+    shortened_paths,
+)
 from quorumlab.flows.config.overrides import for_hydra
 from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.sweeps import expand, key_of
@@ -37,6 +44,7 @@ from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point, result_relevant
 from quorumlab.sim_core.runs.point_maker import changed_settings
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import is_within
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.design import DesignConfig
@@ -107,9 +115,29 @@ def scenarios_of(
             return label_from(pattern, variant.name, variant.overrides)
         return label_with(variant.name, variant.swept)
 
-    candidates: list[
-        tuple[str, dict[str, Any], tuple[str, ...], _Variant, list[str], DesignConfig]
-    ] = []
+    # One override for each key that a named point sets.
+    of_names = {key_of(word): word for variant in variants for word in variant.overrides}.values()
+
+    def coordinates_with(
+        variant: _Variant, varying: Sequence[str], settings: Mapping[str, Any]
+    ) -> Coordinates:
+        def of_override(override: str) -> Coordinates:
+            word = label_with("", [override])
+            is_shortened = word != label_of(override, change_section)
+            return coordinates_of(override, word, settings, is_shortened=is_shortened)
+
+        values = {k: v for word in of_names for k, v in setting_of(word, settings).items()}
+        own = Coordinates.joined(
+            [
+                Coordinates.named(variant.name, values if variant.name else {}, are_swept=False),
+                *map(of_override, variant.swept),
+            ]
+        )
+        if pattern and variant.name in patterned:
+            own = Coordinates(name=own_label(variant), swept=own.swept)
+        return Coordinates.joined([own, *map(of_override, varying)])
+
+    candidates: list[tuple[str, dict[str, Any], _Variant, list[str], DesignConfig]] = []
     for sweep, sweep_parts in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
         varying = [word for word in sweep if word not in common]
         for variant in variants or [_Variant("", [], [])]:
@@ -126,15 +154,19 @@ def scenarios_of(
                     composed = composed.model_copy(update={"design": config.design})
                 settings = changed_settings(base, composed)
             parts = (variant.name, *sweep_parts) if has_parts else sweep_parts
-            candidates.append((label, settings, parts, variant, overrides, design))
+            coordinates = coordinates_with(variant, varying, base | settings)
+            if not (variant.name or varying):
+                coordinates = Coordinates(name=label)
+            fields = {"settings": settings, "parts": parts, "coordinates": coordinates}
+            candidates.append((label, fields, variant, overrides, design))
     counts = Counter(label for label, *_ in candidates)
     unusable_labels = {
         label for label, n in counts.items() if n > 1 or len(label) > MAX_LABEL
     } - study.keys()
     scenarios = []
-    for n, (label, settings, parts, variant, overrides, design) in enumerate(candidates, 1):
+    for n, (label, fields, variant, overrides, design) in enumerate(candidates, 1):
         final_label = f"{label[: MAX_LABEL - 10]}-{n}" if label in unusable_labels else label
-        point = Point(label=final_label, settings=settings, parts=parts)
+        point = Point(label=final_label, **fields)
         scenarios.append(
             Scenario(point, variant.name, overrides, design, variant.has_design, own_label(variant))
         )
@@ -235,10 +267,14 @@ def _design_rows_in_scenario(
     for n, row in enumerate(
         design_points(scenario_config, base, scenario.overrides, similar), n_before + 1
     ):
-        names = [row.label, scenario.point.label]
-        label = "_".join(reversed(names) if scenario.has_own_design else names)
-        final_label = label if len(label) <= MAX_LABEL else f"p{n}"
-        yield Point(label=final_label, settings=row.settings, parts=scenario.point.parts)
+        pieces = [scenario.point, row] if scenario.has_own_design else [row, scenario.point]
+        label = "_".join(piece.label for piece in pieces)
+        coordinates = Coordinates.joined(filter(None, (piece.coordinates for piece in pieces)))
+        if len(label) > MAX_LABEL:
+            label = f"p{n}"
+            coordinates = Coordinates.numbered(label, coordinates.swept)
+        parts = scenario.point.parts
+        yield Point(label=label, settings=row.settings, parts=parts, coordinates=coordinates)
 
 
 def _expect_distinct(points: Sequence[Point]) -> None:

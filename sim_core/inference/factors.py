@@ -50,11 +50,11 @@ def point_results(
     The means are computed from `records`, unless `intervals` provides them.
     """
     values = _differing_settings(labels, records)
-    origins = {record.label: record.origin for record in records}
+    origins = {record.label: record.origin[:2] for record in records}
     means = intervals or point_intervals(records, labels)
     names = names_of(records)
     return [
-        PointResult(label, settings, point_means, *origins.get(label, NO_ORIGIN), names)
+        PointResult(label, settings, point_means, *origins.get(label, NO_ORIGIN[:2]), names)
         for label, settings, point_means in zip(labels, values, means, strict=True)
     ]
 

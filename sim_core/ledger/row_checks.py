@@ -22,6 +22,7 @@ from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import ABSENT, experiment_config, stored_model
 from quorumlab.sim_core.runs.plan import Label, Point
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.schema import Name
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -48,6 +49,7 @@ class _Point(_Row):
     label: Label
     settings: dict[str, Any]
     values: dict[str, str | int | Annotated[float, Field(allow_inf_nan=True)] | bool | None] = {}
+    coordinates: Annotated[dict[str, Any], AfterValidator(Coordinates.model_validate)] = {}
     proposals: list[dict[str, list[Any]]] = []
     failed: list[int] = []
 

@@ -37,6 +37,7 @@ from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.series.stored_series import with_courses
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.points.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
@@ -302,7 +303,11 @@ class _OfPoint(NamedTuple):
 
 def _origin_of(experiment: Experiment, point: int) -> PointOrigin:
     stored = experiment.points[point] if point < len(experiment.points) else {}
-    return PointOrigin(tuple(stored.get("parts", ())), tuple(map(tuple, stored.get("derived", ()))))
+    return PointOrigin(
+        tuple(stored.get("parts", ())),
+        tuple(map(tuple, stored.get("derived", ()))),
+        Coordinates(**stored["coordinates"]) if "coordinates" in stored else None,
+    )
 
 
 def _settings_of(experiment: Experiment, point: int) -> dict[str, Any]:

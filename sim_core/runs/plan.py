@@ -46,6 +46,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns, Replicates
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.points.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.points.slices import NO_SLICES, selected, settings_of_point
@@ -85,11 +86,17 @@ class Point(Frozen):
 
     They follow other settings, and so are not factors.
     """
+    coordinates: Coordinates | None = Field(None, exclude_if=lambda given: given is None)
+    """The name and the swept values from which the label was made, if they are known."""
 
     @classmethod
     def from_stored(cls, stored: Mapping[str, Any]) -> Point:
         """Return a point of an experiment in the ledger, which has further fields."""
         return cls(**{key: stored[key] for key in cls.model_fields if key in stored})
+
+
+BASE_POINT = Point(label="base", coordinates=Coordinates(name="base"))
+"""The only point of an experiment that varies nothing."""
 
 
 @dataclass(frozen=True)
@@ -163,7 +170,7 @@ def plan_runs(
             of the points.
         DataError: a data file is missing.
     """
-    points = points or [Point(label="base")]
+    points = points or [BASE_POINT]
     section = config.experiment
     expect_storable(load_model(config.model))
     expect_metrics(config, "comparison.metrics", config.comparison.metrics)

@@ -16,7 +16,8 @@ import pandas as pd
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.results.outcomes.choice import with_outcomes
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.settings.metrics.expressions import (
     LENGTH,
     parse_expression,
@@ -302,14 +303,20 @@ def _runs(
     factors = [PREFIX.sub("", name, 1) if PREFIX.match(name) else name for name in roles.points]
     settings = [_values_of(rows[name].unique().tolist()) for name in roles.points]
     runs: dict[tuple[str, int], tuple[int, RunRecord]] = {}
+    origins: dict[str, PointOrigin] = {}
     for index, (row, *levels) in enumerate(rows[roles.points].itertuples(name=None)):
         state = _state(states[index])
         values = {metric: column[index] for metric, column in reduced.values.items()}
         point = {f: own[level] for f, own, level in zip(factors, settings, levels, strict=True)}
+        label = ",".join(levels) or ALL
+        if label not in origins:
+            swept = {f"parameters.{factor}": value for factor, value in point.items()}
+            origins[label] = PointOrigin(coordinates=Coordinates.named(label, swept))
         run = replace(
             NOT_SIMULATED,
             run_id=str(index),
-            label=",".join(levels) or ALL,
+            label=label,
+            origin=origins[label],
             seed=seeds[index],
             metrics={
                 m: None if math.isnan(v) or state != "finished" else v for m, v in values.items()

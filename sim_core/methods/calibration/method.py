@@ -11,7 +11,7 @@ from quorumlab.sim_core.methods.base import STEPS, Method, Traits
 from quorumlab.sim_core.methods.calibration.priors import first_draw
 from quorumlab.sim_core.methods.calibration.wording import CALIBRATION, POSTERIOR, findings_of_fit
 from quorumlab.sim_core.methods.history import History, Round
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.plan import BASE_POINT, Point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.settings.metrics.names import COST
@@ -38,7 +38,7 @@ class CalibrationMethod(Method):
 
     def first_round(self, points: Sequence[Point]) -> Round:
         """Try the model at the medians of the priors."""
-        points = points or [Point(label="base")]
+        points = points or [BASE_POINT]
         configs = [self.config.with_settings(point.settings).model_part() for point in points]
         medians = first_draw(self.config, configs, [point.label for point in points])
         return Round(points, draws=[medians], title="trying the model")

@@ -67,7 +67,7 @@ class SearchContinuation(ChosenPointsContinuation):
         old, new = (each.model_dump(mode="json") for each in (before, self.config))
         sections = (key.partition(".")[0] for key in self.config.optimise.factors)
         changed = {key: old[key] for key in sections if old[key] != new[key]}
-        kept = [Point(label=each.label, settings=changed | each.settings) for each in points]
+        kept = [each.model_copy(update={"settings": changed | each.settings}) for each in points]
         return super().continued(first, before, kept, rows)
 
 

@@ -12,6 +12,7 @@ from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_o
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at, with_given
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, only_following, with_derived
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.experiment import validated
@@ -136,4 +137,9 @@ class Search:
         except ConfigurationError as error:
             settings = ", ".join(f"{key}={value}" for key, value in cells_by_key.items())
             raise ConfigurationError(f"point {label} ({settings}): {error}") from error
-        return Point(label=label, settings=changed_settings(self._base, config))
+        number = "" if label == START else label
+        return Point(
+            label=label,
+            settings=changed_settings(self._base, config),
+            coordinates=Coordinates(name=label, number=number, swept=cells_by_key),
+        )

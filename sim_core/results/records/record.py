@@ -23,6 +23,7 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.records.courses import Course
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.slices import PART, Where, selected, settings_of_point
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, merged
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
@@ -44,6 +45,7 @@ class PointOrigin(NamedTuple):
 
     parts: tuple[str, ...] = ()
     derived: tuple[tuple[str, str], ...] = ()
+    coordinates: Coordinates | None = None
 
     @property
     def part(self) -> str:

@@ -3,4 +3,5 @@
 `designs` samples the values of factors, and `draws` those of uncertain inputs. `derived` puts values
 into settings, together with the `formulas` that depend on them. `point_values` finds the settings
 that vary, `slices` selects points by them, and `namesakes` resolves names with two meanings.
+`coordinates` keeps the name and the swept values from which a label was made.
 """
