@@ -77,7 +77,8 @@ def renewed(
 def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
     from quorumlab.sim_core.answers.of_study import figures_of
     from quorumlab.sim_core.figures.tables.placing import expect_drawable
-    from quorumlab.sim_core.inference.factors import PointResult  # imports NumPy
+    from quorumlab.sim_core.inference.factors import points_from  # imports NumPy
+    from quorumlab.sim_core.results.records.record import PointOrigin
     from quorumlab.tasks.report.figure_functions import expect_functions
 
     if config.optimise.factors or config.calibrate.factors:
@@ -86,10 +87,8 @@ def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
             key="figures",
         )
     expect_functions(config)
-    points = [
-        PointResult(point.label, values, {}, point.parts, point.derived)
-        for point, values in zip(plan.points, plan.values, strict=True)
-    ]
+    origins = [PointOrigin(point.parts, point.derived, point.coordinates) for point in plan.points]
+    points = points_from(plan.labels, plan.values, origins, [{}] * len(origins))
     expect_drawable(figures_of(config), points, _settings_by_label(plan))
 
 

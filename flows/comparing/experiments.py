@@ -30,7 +30,7 @@ from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.named import shared_outcomes
-from quorumlab.sim_core.results.records.record import RunRecord, records_where
+from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, records_where
 from quorumlab.sim_core.results.records.run_warnings import run_doubts
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
@@ -211,8 +211,19 @@ def compare_experiments(
 def _relabelled(records: Sequence[RunRecord], prefix: str) -> Sequence[RunRecord]:
     if not prefix:
         return records
-    labels = {label: prefix + label for label in {record.label for record in records}}
-    return [replace(record, label=labels[record.label]) for record in records]
+    examples = {record.label: record for record in records}
+    labels = {label: prefix + label for label in examples}
+    origins = {label: _within(run.origin, prefix) for label, run in examples.items()}
+    return [replace(run, label=labels[run.label], origin=origins[run.label]) for run in records]
+
+
+def _within(origin: PointOrigin, prefix: str) -> PointOrigin:
+    """Return the origin of a point whose name begins with that of its experiment."""
+    if origin.coordinates is None:
+        return origin
+    name = f"{prefix}{origin.coordinates.name}" if origin.coordinates.name else prefix[:-1]
+    coordinates = origin.coordinates.model_copy(update={"name": name, "number": ""})
+    return origin._replace(coordinates=coordinates)
 
 
 def expect_one_version(

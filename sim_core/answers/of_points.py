@@ -29,7 +29,7 @@ from quorumlab.sim_core.answers.point_tables import (
     means_of,
     settings_in_words,
 )
-from quorumlab.sim_core.answers.point_words import NUMBERED, PointWords
+from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.sweeps.shapes_table import shapes_table
 from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at
@@ -43,8 +43,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import (
+    PointResult,
     factors_of,
-    factors_of_runs,
     point_results,
 )
 from quorumlab.sim_core.inference.findings import Report
@@ -155,7 +155,7 @@ def findings_of_points(
     sweep = report.sweep if report else None
     glance = None
     if report is not None:
-        answer = _with_settings(answer_of(report, MAX_STATEMENTS), labels, records)
+        answer = _with_settings(answer_of(report, MAX_STATEMENTS), points)
         tables += map(ranking_table, report.rankings)
         answer = replace(answer, notes=(*answer.notes, *meanings_of(records).notes))
         answer = PointWords(points).in_answer(answer)
@@ -198,12 +198,12 @@ def findings_of_points(
     )
 
 
-def _with_settings(answer: Answer, labels: Sequence[str], records: Sequence[RunRecord]) -> Answer:
+def _with_settings(answer: Answer, points: Sequence[PointResult]) -> Answer:
     """Give a numbered point its settings in the first statement that names it."""
-    factors = factors_of_runs(labels, records) if are_numbered(labels) else []
+    factors = factors_of(points) if are_numbered(points) else []
     if not factors:
         return answer
-    unnamed = {label: index for index, label in enumerate(labels) if NUMBERED.fullmatch(label)}
+    unnamed = {point.label: index for index, point in enumerate(points) if point.is_numbered}
 
     def explained(statement: Statement) -> Statement:
         meant = "; ".join(

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.answers.point_words import NUMBERED, PointWords
+from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.answers.terms import (
     factor_term,
@@ -29,9 +29,9 @@ MAX_BESIDE_NAMES = 6
 """Named points that differ in more settings get only their names, and no columns."""
 
 
-def are_numbered(labels: Sequence[str]) -> bool:
+def are_numbered(points: Sequence[PointResult]) -> bool:
     """Return whether labels say nothing about their points."""
-    return len(labels) > 1 and all(NUMBERED.fullmatch(label) for label in labels[1:])
+    return len(points) > 1 and all(point.is_numbered for point in points[1:])
 
 
 def settings_in_words(factors: Sequence[Factor], index: int) -> str:
@@ -73,7 +73,7 @@ def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
         noun = "metrics" if len(others) > 1 else "metric"
         more = f"see runs.parquet for {len(others):,} more {noun}"
         table = table._replace(note="; ".join(filter(None, [table.note, more])))
-    settings = settings_of(points) if are_numbered([point.label for point in points]) else []
+    settings = settings_of(points) if are_numbered(points) else []
     if not settings:
         return table
     pairs = zip(settings[0].rows, table.rows, strict=True)

@@ -1,16 +1,15 @@
 """Name a point by its values. Its label stays in files, commands and frames, where programs look it up.
 
 A sweep makes labels such as `burnt_delivery_interval-5_reorder_threshold-2`. A table cannot be sorted by
-that, and a sentence with three of them cannot be read. So a label is taken apart again, into the name that
-the user has given and the swept values:
+that, and a sentence with three of them cannot be read. So a point is shown by its `Coordinates`, which are
+the name that the user has given and the swept values:
 
     in a sentence     (burnt, delivery_interval 5, reorder_threshold 2)
     in a table        the columns `part`, `delivery_interval` and `reorder_threshold`
 
-A name that all points share is left out. A label that does not spell out its point's values is the
-user's own name, such as `five-vote`, and stays as it is. The exception is a label that
-`experiment.labels` has made for a point of a grid. Such a point is named by its part and by the
-values that vary in the part.
+A name that all points share is left out. A label that has only names and choices, such as
+`five-vote` or `ring_majority`, stays as it is. The exception is a point in a part, such as one that
+`experiment.labels` has labelled. It is named by its part and by the values that vary in the part.
 
 The analyses write their sentences with labels, and `PointWords.in_answer` rewords them at the end. So no
 analysis needs to know how a point is shown, and a new one gets the words without any work.
@@ -18,14 +17,12 @@ analysis needs to know how a point is shown, and a new one gets the words withou
 
 from __future__ import annotations
 
-import math
 import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
-from itertools import pairwise
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.inference.factors import (
@@ -37,16 +34,14 @@ from quorumlab.sim_core.inference.factors import (
     with_formulas,
 )
 from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.runs.points.point_values import plain_name
 
 MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")
 """A word of a sentence. An option's value is excluded, since users may paste that command."""
-NUMBERED = re.compile(r"\b[pt]\d+\b")
-"""The label of a point that a design or a search has made."""
-NOT_IN_LABELS = re.compile(r"[^A-Za-z0-9_.-]+")
 
 
 class Pieces(NamedTuple):
-    """A label split into a name and swept values."""
+    """The name and the swept values by which a point is shown."""
 
     name: str
     values: tuple[tuple[int, str], ...] = ()
@@ -59,6 +54,7 @@ class PointWords:
     def __init__(self, points: Sequence[PointResult]) -> None:
         self._points = points
         self._varying = varying_factors(points)
+        self._axes = {factor.name: axis for axis, factor in enumerate(self._varying)}
         self.places = {point.label: place for place, point in enumerate(points)}
         """The place of each point among the values of a factor."""
 
@@ -88,15 +84,27 @@ class PointWords:
         point = self._points[place]
         part = point.parts[0] if point.parts else ""
         swept = self._swept_in.get(part, [])
-        pieces = _pieces_of(point.label, self._varying, place, part, swept)
-        if not pieces.values and swept and not NUMBERED.search(point.label):
-            values = (
-                (axis, self._varying[axis].text(self._varying[axis].values[place]))
-                for axis in swept
-            )
-            pieces = Pieces(part, tuple(values))
+        name, axes = self._spelled_at(place)
+        if not axes and swept and not point.is_numbered:
+            name, axes = part, swept
+        factors = [self._varying[axis] for axis in axes]
+        texts = (factor.text(factor.values[place]) for factor in factors)
+        pieces = Pieces(name if axes else point.label, tuple(zip(axes, texts, strict=True)))
         is_shared = bool(pieces.values) and pieces.name == part
         return pieces._replace(name="+".join(point.parts)) if is_shared else pieces
+
+    def _spelled_at(self, place: int) -> tuple[str, list[int]]:
+        """Return a point's name, and the places of the factors that its label spells out."""
+        point = self._points[place]
+        name = point.coordinates.name
+        keys = point.coordinates.spelled
+        if all(key in point.coordinates.choices for key in keys):
+            return name, []
+        # A named point that is called like its choice, such as `fifo`, is shown as that choice.
+        chosen = [key for key in point.coordinates.implied if point.values.get(key) == name]
+        if chosen and not point.parts:
+            name, keys = "", (*chosen[:1], *keys)
+        return name, [self._axes[key] for key in map(plain_name, keys) if key in self._axes]
 
     @cached_property
     def _swept_in(self) -> dict[str, list[int]]:
@@ -105,12 +113,11 @@ class PointWords:
         for point in self._points:
             for part in point.parts:
                 members.setdefault(part, []).append(point)
-        places = {factor.name: place for place, factor in enumerate(self._varying)}
         return {
             part: [
-                places[factor.name]
+                self._axes[factor.name]
                 for factor in factors_of(with_formulas(points))
-                if factor.name in places
+                if factor.name in self._axes
             ]
             for part, points in members.items()
         }
@@ -126,7 +133,11 @@ class PointWords:
     @cached_property
     def factors(self) -> list[Factor]:
         """The factors that tell the points apart."""
-        if self.swept and not any(NUMBERED.search(pieces.name) for pieces in self.pieces.values()):
+        has_numbers = any(
+            self.pieces[point.label].name == point.coordinates.number != ""
+            for point in self._points
+        )
+        if self.swept and not has_numbers:
             return self.swept
         return [
             *self.swept,
@@ -169,67 +180,3 @@ class PointWords:
             notes=tuple(map(self.in_text, answer.notes)),
             legend=self.in_text(answer.legend),
         )
-
-
-def _pieces_of(
-    label: str, factors: Sequence[Factor], point: int, part: str, swept: Sequence[int]
-) -> Pieces:
-    """Take a label apart, or leave it whole if it says anything but the values of its point.
-
-    Args:
-        label: The point's label.
-        factors: All factors that vary.
-        point: The place of the point among the values of a factor.
-        part: The name of the point's part, if it has one.
-        swept: The places of the factors that vary within that part.
-    """
-    after_part = len(part) + 1 if label.startswith(f"{part}_") else 0
-    padded = f"_{label.replace('/', '_')}_"
-    # By where a piece starts: the place of its factor, and where its value starts.
-    by_start: dict[int, tuple[int, int]] = {}
-    taken: set[int] = set()
-    # A longer key goes first, since `_rate-` also occurs in `_birth_rate-`. Of `birth.rate` and
-    # `death.rate`, the one that the part sweeps goes first.
-    for place in sorted(
-        range(len(factors)), key=lambda axis: (-len(_key_of(factors[axis])), axis not in swept)
-    ):
-        factor = factors[place]
-        value = factor.values[point]
-        for match in re.finditer(f"_(?:then-)?{re.escape(_key_of(factor))}-", padded):
-            if match.end() not in taken and _spells(padded[match.end() :], value):
-                by_start[match.start()] = place, match.end()
-                taken.add(match.end())
-                break
-    if not by_start:
-        return Pieces(label)
-    keyed = {place for place, _ in by_start.values()}
-    for place, factor in enumerate(factors):  # the option of a config group stands alone
-        start = padded.find(f"_{factor.values[point]}_", after_part)
-        if place not in keyed and isinstance(factor.values[point], str) and start >= 0:
-            by_start.setdefault(start, (place, start + 1))
-    values = []
-    for start, end in pairwise([*sorted(by_start), len(padded) - 1]):
-        place, begin = by_start[start]
-        factor = factors[place]
-        if not _is_spelling(padded[begin:end], factor.values[point]):
-            return Pieces(label)
-        values.append((place, factor.text(factor.values[point])))
-    return Pieces(label[: max(0, min(by_start) - 1)], tuple(values))
-
-
-def _key_of(factor: Factor) -> str:
-    return NOT_IN_LABELS.sub("-", factor.name.rpartition(".")[2]).strip("_-")
-
-
-def _spells(rest: str, value: Any) -> bool:
-    """Return whether the rest of a label begins with a value."""
-    return any(_is_spelling(rest[: match.start()], value) for match in re.finditer("_", rest))
-
-
-def _is_spelling(text: str, value: Any) -> bool:
-    if value is None or isinstance(value, bool):
-        return text.lower() == {None: "null", True: "true", False: "false"}[value]
-    if not isinstance(value, int | float):
-        return text == NOT_IN_LABELS.sub("-", str(value)).strip("-")
-    is_number = re.fullmatch(r"-?(inf|(\d+\.?\d*|\.\d+)(e-?\d+)?)", text, re.IGNORECASE)
-    return bool(is_number) and math.isclose(float(text), value, rel_tol=1e-11)

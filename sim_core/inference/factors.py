@@ -11,15 +11,18 @@ from itertools import pairwise
 from operator import ne
 from typing import Any
 
+from quorumlab.sim_core.ledger.earlier.coordinates import coordinates_in_labels, joined_studies
 from quorumlab.sim_core.model_interface.registry import point_names
 from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames, names_of
 from quorumlab.sim_core.results.means.intervals import Interval, point_intervals
-from quorumlab.sim_core.results.records.record import NO_ORIGIN, RunRecord
+from quorumlab.sim_core.results.records.record import NO_ORIGIN, PointOrigin, RunRecord
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import is_within, overlap
 from quorumlab.sim_core.runs.points.point_values import differing_settings, plain_name
 from quorumlab.sim_core.system.machine import shell
 
 TYPED_DIGITS = 6
+UNKNOWN = Coordinates()
 SYNTAX = r"\$\{(calc:|parameters\.|\.+)?|[}']"
 """The pattern of the syntax that surrounds the formula in an interpolation."""
 
@@ -38,6 +41,15 @@ class PointResult:
     """The keys whose values are interpolations, each with its interpolation."""
     names: FactorNames = field(default=PLAIN_NAMES, repr=False, compare=False)
     """The names of the factors, which all points of an experiment share."""
+    coordinates: Coordinates = field(default_factory=Coordinates)
+    """The name and the swept values from which the label was made."""
+    studies: tuple[str, ...] = ()
+    """Those of the `parts` that are whole studies, which only earlier releases joined."""
+
+    @property
+    def is_numbered(self) -> bool:
+        """Whether the label is only a number, such as `p3`, which says nothing about the point."""
+        return self.coordinates.number == self.label
 
 
 def point_results(
@@ -50,12 +62,35 @@ def point_results(
     The means are computed from `records`, unless `intervals` provides them.
     """
     values = _differing_settings(labels, records)
-    origins = {record.label: record.origin[:2] for record in records}
-    means = intervals or point_intervals(records, labels)
-    names = names_of(records)
+    by_label = {record.label: record.origin for record in records}
+    origins = [by_label.get(label, NO_ORIGIN) for label in labels]
+    return points_from(
+        labels, values, origins, intervals or point_intervals(records, labels), names_of(records)
+    )
+
+
+def points_from(
+    labels: Sequence[str],
+    values: Sequence[Mapping[str, Any]],
+    origins: Sequence[PointOrigin],
+    intervals: Sequence[Mapping[str, Interval]],
+    names: FactorNames = PLAIN_NAMES,
+) -> list[PointResult]:
+    """Return points from their fields. Those of an older experiment get their coordinates here."""
+    points = [
+        PointResult(
+            label, own, means, origin.parts, origin.derived, names, origin.coordinates or UNKNOWN
+        )
+        for label, own, origin, means in zip(labels, values, origins, intervals, strict=True)
+    ]
+    if all(origin.coordinates for origin in origins):
+        return points
+    in_labels = coordinates_in_labels(labels, values, [origin.parts for origin in origins])
     return [
-        PointResult(label, settings, point_means, *origins.get(label, NO_ORIGIN[:2]), names)
-        for label, settings, point_means in zip(labels, values, means, strict=True)
+        point
+        if origin.coordinates
+        else replace(point, coordinates=coordinates, studies=joined_studies(point.parts))
+        for point, origin, coordinates in zip(points, origins, in_labels, strict=True)
     ]
 
 

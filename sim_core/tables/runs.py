@@ -304,11 +304,17 @@ def _runs(
     settings = [_values_of(rows[name].unique().tolist()) for name in roles.points]
     runs: dict[tuple[str, int], tuple[int, RunRecord]] = {}
     origins: dict[str, PointOrigin] = {}
+    levels_of: dict[str, list[str]] = {}
     for index, (row, *levels) in enumerate(rows[roles.points].itertuples(name=None)):
         state = _state(states[index])
         values = {metric: column[index] for metric, column in reduced.values.items()}
         point = {f: own[level] for f, own, level in zip(factors, settings, levels, strict=True)}
         label = ",".join(levels) or ALL
+        if (others := levels_of.setdefault(label, levels)) != levels:
+            raise UserError(
+                f"the points {others} and {levels} would both be labelled {label}. Remove the "
+                f"commas in {listed(roles.points)}"
+            )
         if label not in origins:
             swept = {f"parameters.{factor}": value for factor, value in point.items()}
             origins[label] = PointOrigin(coordinates=Coordinates.named(label, swept))
@@ -408,7 +414,8 @@ def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Itera
             yield f"{metric} has no value in data {'rows' if len(empty) > 1 else 'row'} {rows}"
     spellings: dict[object, str] = {}
     for label, own in points.items():
-        first = spellings.setdefault(tuple(map(_value, label.lower().split(","))), label)
+        levels = (x.lower() if isinstance(x, str) else x for x in own[0].point.values())
+        first = spellings.setdefault(tuple(levels), label)
         if first != label:
             yield f"{first} and {label} count as two points. If they are the same point, use the same spelling"
         for metric in metrics:

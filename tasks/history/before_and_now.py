@@ -18,7 +18,8 @@ from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import Factor
-from quorumlab.sim_core.results.records.record import NO_ORIGIN, RunRecord, meanings_of
+from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, meanings_of
+from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.history.changes import Changes
@@ -62,8 +63,10 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
 
     def placed(run: RunRecord, label: str, when: str) -> RunRecord:
         config = {"model": run.config["model"], "parameters": {**places[label], WHEN: when}}
-        fields: dict[str, Any] = {"point": {}, "drawn": None, "origin": NO_ORIGIN}
-        return replace(run, label=f"{label} {when}", config=config, meanings=meanings, **fields)
+        name = f"{label} {when}"
+        origin = PointOrigin(coordinates=Coordinates(name=name))
+        fields: dict[str, Any] = {"point": {}, "drawn": None, "origin": origin}
+        return replace(run, label=name, config=config, meanings=meanings, **fields)
 
     runs = []
     for label in places:

@@ -129,9 +129,9 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     report = (
         findings.comparison if findings.comparison and findings.comparison.comparisons else None
     )
-    has_settings = report is not None or not are_numbered(subject.labels)
     first_runs = list({record.label: record for record in subject.records}.values())
-    settings = settings_of(point_results(subject.labels, first_runs)) if has_settings else []
+    points = point_results(subject.labels, first_runs)
+    settings = settings_of(points) if report is not None or not are_numbered(points) else []
     style = _read_asset("report.css")
     if pictures:
         from quorumlab.sim_core.figures.charts.theme import dark_style

@@ -21,12 +21,12 @@ from __future__ import annotations
 
 import json
 import math
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from quorumlab.sim_core.inference.comparison import Comparison
+from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.findings import FEW_POINTS
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare_pairs
@@ -40,8 +40,6 @@ from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.messages import expect_known, listed
 
-NUMBERED = re.compile(r"p\d+(_.*)?")
-"""Matches a label that is only the sequence number of a point in a design."""
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 NOT_RULED_OUT = "Too few replicates to rule out a change"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
@@ -282,9 +280,10 @@ def same_points(
         return json.dumps([settings.get(key) for key in swept], sort_keys=True)
 
     # A numbered label of a design, such as p3, need not have the same values in both experiments.
-    named = {
-        label for label in old.keys() & new.keys() if not (is_design and NUMBERED.fullmatch(label))
-    }
+    named = old.keys() & new.keys()
+    if is_design:
+        points = points_of(list(new), list(new.values()))
+        named -= {point.label for point in points if point.coordinates.number}
     others = {values_of(run): label for label, run in old.items() if label not in named}
     matches = {
         label: label if label in named else others.pop(values_of(run), None)

@@ -4,7 +4,7 @@ The layout is worked out from the points' settings, because a sweep can come fro
 design, parts, named points or another program's table. Not every setting that varies is a factor:
 
 - A setting that is derived from swept settings is not a factor. A point records its interpolations,
-  and the labels of a plain sweep name the swept settings. Otherwise, a setting is dropped only if
+  and the points of a plain sweep their swept keys. Otherwise, a setting is dropped only if
   it just renames another setting, or belongs to a named choice (`factors_of`).
 - If the parts of a study cover the same grid, `part` replaces the settings that it determines
   (`scenarios.py`).
@@ -14,14 +14,10 @@ design, parts, named points or another program's table. Not every setting that v
 For example, `a=1,2,3 b=10,20` is a grid. So is any union of grids, since most of its points lie on
 lines (`lines.py`). Fifty sampled points with their own values of `a` and `b` have no lines, and are
 scattered. Ten such points are too few for a regression, and have no layout.
-
-Swept points are distinguished from named points by their labels, because the ledger does not
-record how a point was made.
 """
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
@@ -38,6 +34,7 @@ from quorumlab.sim_core.inference.factors import (
 )
 from quorumlab.sim_core.inference.sweeps.lines import Codes, blocks_of, is_complete
 from quorumlab.sim_core.inference.sweeps.scenarios import as_scenarios
+from quorumlab.sim_core.runs.points.point_values import plain_name
 
 FRAGMENTED = 0.25
 """Points are scattered if their lines form more than this many additional blocks per point.
@@ -175,11 +172,7 @@ def layout_of(
     original_points = points
     points = scenarios or points
     labels = [point.label for point in points]
-    swept = [
-        factor
-        for factor in varying_factors(points)
-        if not has_parts and _is_in_labels(factor, labels)
-    ]
+    swept = [] if has_parts else _swept_factors(points)
     # Settings that are derived from swept settings are not factors.
     factors = swept if _identify(swept) else factors_of(points, keeps_groups=True)
     candidates = factors if factors is swept else varying_factors(points)
@@ -193,7 +186,7 @@ def layout_of(
         len(factor.levels) > MAX_TEXTS and not factor.is_number for factor in factors
     ):
         return None
-    are_numbered = all(re.fullmatch(r"p\d+", label) for label in labels)
+    are_numbered = all(point.is_numbered for point in points)
     has_own_names = not (swept or has_parts or are_numbered)
     cells, filled = _with_absent_values(factors)
     grid = Layout(
@@ -285,14 +278,20 @@ def _identify(factors: Sequence[Factor]) -> bool:
     return bool(rows) and len(set(rows)) == len(rows)
 
 
-def _is_in_labels(factor: Factor, labels: Sequence[str]) -> bool:
-    """Return whether the labels name a factor as in a sweep: `rate-0.5`, or a group's choice."""
-    key = re.sub(r"[^\w.-]+", "-", factor.name.rpartition(".")[2]).strip("_-")
-    return all(
-        f"_{key}-" in f"_{label}".replace("_then-", "_") or f"_{value}_" in f"_{label}_"
-        for label, value in zip(labels, factor.values, strict=True)
-        if value is not None
-    )
+def _swept_factors(points: Sequence[PointResult]) -> list[Factor]:
+    """Return the factors by whose values all points are labelled, unless they lack the setting."""
+    names = [
+        {*map(plain_name, (*point.coordinates.spelled, *point.coordinates.implied))}
+        for point in points
+    ]
+    return [
+        factor
+        for factor in varying_factors(points)
+        if all(
+            value is None or factor.name in own
+            for own, value in zip(names, factor.values, strict=True)
+        )
+    ]
 
 
 def _with_absent_values(factors: Sequence[Factor]) -> tuple[list[int], list[Factor]]:

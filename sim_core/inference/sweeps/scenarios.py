@@ -66,14 +66,7 @@ def as_scenarios(points: Sequence[PointResult]) -> list[PointResult] | None:
 
 
 def _scenario_of(point: PointResult) -> str:
-    """Return the name of a point's part.
-
-    In a stored experiment of joined studies, the part `a_low` also represents the study `a`.
-    """
-    parts = point.parts
-    return "+".join(
-        part for part in parts if not any(other.startswith(f"{part}_") for other in parts)
-    )
+    return "+".join(part for part in point.parts if part not in point.studies)
 
 
 def _values_of(point: PointResult, keys: Sequence[str]) -> dict[str, object]:

@@ -9,6 +9,7 @@ studies and scripts must use today's names. Changes of the tables are in `../dat
 | `settings` | settings without a model, and keys that were renamed or removed | 0.1.0 |
 | | `isolation=shared` | 0.8.0 |
 | `labels` | a baseline that names its point without a minus sign | up to 0.8.0 |
+| `coordinates` | points that have a label, but not their name and swept values | up to 0.8.0 |
 | `encodings` | parameter files and templates that are not UTF-8 | up to 0.8.0 |
 | `seeding` | runs without a binding, or whose generators all had one seed | 0.1.0 and 0.2.0 |
 | `rounding` | calibrations and sensitivity designs with fewer digits | 0.3.0 |

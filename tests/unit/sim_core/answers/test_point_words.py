@@ -5,11 +5,12 @@ import pytest
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
 from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.inference.factors import PointResult
+from quorumlab.sim_core.inference.factors import points_from
+from quorumlab.sim_core.results.records.record import PointOrigin
 
 
 def words_of(points):
-    return PointWords([PointResult(label, values, {}) for label, values in points.items()])
+    return in_parts(*((label, (), values) for label, values in points.items()))
 
 
 def table_of(points):
@@ -84,7 +85,9 @@ def test_words_switches_and_the_option_of_a_group():
 
 
 def in_parts(*points):
-    return PointWords([PointResult(label, values, {}, parts) for label, parts, values in points])
+    """Return the words for points of an earlier release, which have only their labels."""
+    labels, parts, values = zip(*points, strict=True)
+    return PointWords(points_from(labels, values, list(map(PointOrigin, parts)), [{}] * len(parts)))
 
 
 def test_factors_with_the_same_last_name_are_told_apart_by_the_part():
