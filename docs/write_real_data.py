@@ -22,7 +22,7 @@ import pandas as pd
 from nab_scoring import Window, best_threshold, detections_score, normalised, probation
 from numpy.typing import NDArray
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.engine.detectors import make_detector
 from quorumlab.sim_core.built_in.engine.metrics import summarise

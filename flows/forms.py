@@ -7,7 +7,7 @@ such a name would shadow the form of a model with the same name.
 
 
 def __getattr__(name: str) -> object:
-    from quorumlab.flows.config.own_models import registered_models
+    from quorumlab.flows.config.files.choices import registered_models
 
     if name not in registered_models():
         raise AttributeError(f"there is no model conf/model/{name}.yaml")

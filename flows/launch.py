@@ -2,7 +2,7 @@
 
 The command line, Python, Prefect's forms, schedules and SLURM's jobs all go through the same steps:
 
-1. *Compose* (`flows.config.compose`): Hydra merges the settings, and a sweep becomes points.
+1. *Compose* (`flows.assembly.compose`): Hydra merges the settings, and a sweep becomes points.
 2. *Bind* (`Preparation.complete`, within composing): quorumlab takes a snapshot of the project and
    briefly tests the model. This happens so early because the model's parameters and their defaults
    are part of the settings.

@@ -12,8 +12,8 @@ from prefect.context import FlowRunContext
 from prefect.runtime import flow_run
 from pydantic import BeforeValidator, GetJsonSchemaHandler
 
-from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.flows.deployed.experiment_steps import deployed, run_composed, tell_flow
+from quorumlab.flows.deployed.registered import refuse_untrusted
 from quorumlab.flows.deployed.run_names import given_name
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.flow_run import FlowWork, run_in_flow

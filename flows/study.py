@@ -10,7 +10,7 @@ from typing import Any
 from prefect import flow, get_run_logger
 from prefect.runtime import flow_run
 
-from quorumlab.flows.config.overrides import quoted
+from quorumlab.flows.config.parse.spelling import quoted
 from quorumlab.flows.deployed.experiment_steps import (
     compose_for_worker,
     deployed,

@@ -6,7 +6,7 @@ would shadow the form of a study with that name.
 
 
 def __getattr__(name: str) -> object:
-    from quorumlab.flows.config.own_models import own_studies
+    from quorumlab.flows.config.files.choices import own_studies
 
     if name not in own_studies():
         raise AttributeError(f"there is no study conf/study/{name}.yaml")

@@ -15,8 +15,7 @@ from pydantic import Field
 from rich.console import Console
 
 from quorumlab.flows.comparing.choice import compare_stored
-from quorumlab.flows.config.overrides import override_value
-from quorumlab.flows.config.registered import registration
+from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.deployed.experiment_steps import deployed, run_command, run_from_form
 from quorumlab.flows.deployed.field_types import (
     MANY,
@@ -39,6 +38,7 @@ from quorumlab.flows.deployed.field_types import (
     Study,
     Topology,
 )
+from quorumlab.flows.deployed.registered import registration
 from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.ledger.access import experiment_called, opened
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs

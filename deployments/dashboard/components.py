@@ -18,7 +18,7 @@ import streamlit as st
 from sqlalchemy.exc import DBAPIError
 
 from quorumlab.dashboard.queries import experiments, open_ledger, run_table
-from quorumlab.flows.config.own_models import registered_models
+from quorumlab.flows.config.files.choices import registered_models
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.experiment_pages import prefect_pages
 from quorumlab.sim_core.errors import DashboardStale, QuorumlabError

@@ -44,7 +44,7 @@ from rich.progress import Progress
 from quorumlab.flows.archive import container, environment
 from quorumlab.flows.archive.container import CHECKSUMS, MANIFEST, UNPACKED, WORKSPACE, Manifest
 from quorumlab.flows.archive.repeating import Repetition, repeat, sample_of
-from quorumlab.flows.config.models import interpreter
+from quorumlab.flows.config.files.programs import interpreter
 from quorumlab.sim_core.answers.of_study import source_of
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import sha256_of_file

@@ -58,6 +58,6 @@ def _suggest_for_model(words: list[str], word: str) -> list[str]:
 
 
 def _ask_hydra(request: str) -> None:
-    from quorumlab.flows.config.hydra_config import hand_to_hydra
+    from quorumlab.flows.config.compose.merge import hand_to_hydra
 
     hand_to_hydra(["--shell-completion", request], "config")

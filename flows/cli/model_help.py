@@ -20,7 +20,7 @@ from rich.panel import Panel
 from rich.table import Table
 from rich.text import Text
 
-from quorumlab.flows.config.search_path import CONF, files_of, groups, own_folders, searching
+from quorumlab.flows.config.files.search_path import CONF, files_of, groups, own_folders, searching
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import shortened
@@ -45,7 +45,7 @@ class ModelOffer:
 
 def offer_for(words: Sequence[str]) -> ModelOffer:
     """Return what could be set next, given the possibly incomplete words after `quorumlab run`."""
-    from quorumlab.flows.config.overrides import choices_of
+    from quorumlab.flows.config.files.choices import choices_of
 
     options, choices = _parse(words)
     with searching(options.config_path, options.config_dir):
@@ -78,9 +78,9 @@ def _parse(words: Sequence[str]) -> tuple[argparse.Namespace, list[str]]:
 
 
 def _settings(options: argparse.Namespace, choices: Sequence[str]) -> dict[str, Any]:
-    from quorumlab.flows.config.hydra_config import initialized
-    from quorumlab.flows.config.overrides import choose_model
-    from quorumlab.flows.config.values import read_values
+    from quorumlab.flows.assembly.values import read_values
+    from quorumlab.flows.config.compose.merge import initialized
+    from quorumlab.flows.config.parse.command import choose_model
     from quorumlab.sim_core.user_models.model import offered_parameters
 
     config_name = (options.config_name or "config").removesuffix(".yaml")

@@ -54,7 +54,7 @@ def overrides_of(
     context: typer.Context, model: str | None, python: Path | None, workspace: Path | None
 ) -> list[str]:
     """Return a command's KEY=VALUE arguments, with its options converted to the same form."""
-    from quorumlab.flows.config.overrides import choose_model
+    from quorumlab.flows.config.parse.command import choose_model
 
     folder = [] if workspace is None else [f"workspace={workspace}"]
     return [*choose_model(model, python), *folder, *context.args]

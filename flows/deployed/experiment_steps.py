@@ -20,7 +20,7 @@ from prefect import get_run_logger
 from prefect.runtime import flow_run
 from rich.console import Console
 
-from quorumlab.flows.config.compose import compose_study
+from quorumlab.flows.assembly.compose import compose_study
 from quorumlab.flows.deployed.run_names import free_name, given_name
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
 from quorumlab.flows.flow_run import FlowWork, attending, run_in_flow

@@ -11,8 +11,8 @@ from typing import Annotated, Any, Literal, NamedTuple
 from pydantic import Field
 from pydantic_core import CoreSchema, core_schema
 
-from quorumlab.flows.config.overrides import choices_of
-from quorumlab.flows.config.registered import WORD
+from quorumlab.flows.config.files.choices import choices_of
+from quorumlab.flows.deployed.registered import WORD
 
 
 class ChoiceOf(NamedTuple):

@@ -16,10 +16,10 @@ from typing import Any, NamedTuple
 from prefect import Flow, flow
 from pydantic import BaseModel
 
-from quorumlab.flows.config.overrides import as_name
-from quorumlab.flows.config.registered import TABLES
+from quorumlab.flows.config.parse.names import as_name
 from quorumlab.flows.deployed.experiment_steps import deployed, run_from_form
 from quorumlab.flows.deployed.field_types import NameOrEmpty
+from quorumlab.flows.deployed.registered import TABLES
 from quorumlab.sim_core.errors import as_sentence
 from quorumlab.sim_core.text.escaping import for_markdown
 

@@ -10,7 +10,7 @@
 3. When the flow runs, `_overrides` turns the values that differ from their defaults into overrides.
 
 A form is trusted less than the command line, because its user is not necessarily allowed to run
-programs or read files on the host of Prefect's worker. `flows/config/registered.py` defines the
+programs or read files on the host of Prefect's worker. `flows/deployed/registered.py` defines the
 rules, and checks the values again. An arbitrary string could be a path, or become source code in a
 template. A string field therefore accepts only a plain word, or one of the `choices` in the model's
 file. If the value is inserted into a template file, the field accepts only those choices.
@@ -27,17 +27,10 @@ from typing import Annotated, Any, Literal
 from prefect import Flow
 from pydantic import Field
 
-from quorumlab.flows.config.overrides import as_name, override_value
-from quorumlab.flows.config.own_models import registered_models
-from quorumlab.flows.config.project_files import leaves
-from quorumlab.flows.config.registered import (
-    CLASSES,
-    OF_VALUES,
-    TABLES,
-    Registration,
-    is_word,
-    registration,
-)
+from quorumlab.flows.config.files.choices import registered_models
+from quorumlab.flows.config.files.project_files import leaves
+from quorumlab.flows.config.parse.names import as_name
+from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.deployed.field_types import (
     MANY,
     MAX_STEPS,
@@ -53,6 +46,14 @@ from quorumlab.flows.deployed.form_fields import (
     field_name,
     flow_with_fields,
     with_settings,
+)
+from quorumlab.flows.deployed.registered import (
+    CLASSES,
+    OF_VALUES,
+    TABLES,
+    Registration,
+    is_word,
+    registration,
 )
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.model_interface.lengths import OPEN

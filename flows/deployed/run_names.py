@@ -27,7 +27,7 @@ import prefect
 from coolname.data import config as word_lists
 from prefect.runtime import flow_run
 
-from quorumlab.flows.config.overrides import as_name
+from quorumlab.flows.config.parse.names import as_name
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.ledger.upkeep.extensions import MAX_NAME

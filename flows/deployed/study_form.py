@@ -1,7 +1,7 @@
 """Create a flow whose form changes the swept values and the replicates of a study.
 
 The flow runs `+study=NAME`, so the result has the study's outcomes, figures and titles. Only a field
-that differs from the file becomes an override (`flows/config/study_sweeps.py`), and an unchanged
+that differs from the file becomes an override (`flows/deployed/study_sweeps.py`), and an unchanged
 form therefore gives the experiment of `quorumlab run +study=NAME`. For
 
     points:
@@ -14,7 +14,7 @@ JSON does not tell 1 from 1.0, and has no `inf`. So a submitted value that the s
 study's spelling back, and keeps its label and its runs.
 
 The study's own values are always allowed, because the project declares them. Any other value obeys
-`flows/config/registered.py`: a key that names code or files accepts only the study's values and its
+`flows/deployed/registered.py`: a key that names code or files accepts only the study's values and its
 `choices`. Prefect checks the fields' types, and `_Sweep.check` checks each new value again.
 """
 
@@ -31,26 +31,9 @@ from typing import Annotated, Any, Literal
 from prefect import Flow
 from pydantic import BaseModel, Field
 
-from quorumlab.flows.config.factor_checks import is_group
-from quorumlab.flows.config.overrides import choices_of, override_value, quoted
-from quorumlab.flows.config.own_models import own_studies
-from quorumlab.flows.config.project_files import leaves
-from quorumlab.flows.config.registered import (
-    CLASSES,
-    OF_VALUES,
-    Registration,
-    is_path,
-    is_word,
-    not_offered,
-    registration,
-)
-from quorumlab.flows.config.study_sweeps import (
-    WHOLE_STUDY,
-    Line,
-    first_point,
-    overrides_for,
-    read_lines,
-)
+from quorumlab.flows.config.files.choices import choices_of, is_group, own_studies
+from quorumlab.flows.config.files.project_files import leaves
+from quorumlab.flows.config.parse.spelling import override_value, quoted
 from quorumlab.flows.deployed.field_types import MAX_REPLICATES, MAX_STEPS, MAX_VALUES, Word
 from quorumlab.flows.deployed.form_fields import (
     NAME_FIELD,
@@ -59,6 +42,22 @@ from quorumlab.flows.deployed.form_fields import (
     field_name,
     flow_with_fields,
     with_settings,
+)
+from quorumlab.flows.deployed.registered import (
+    CLASSES,
+    OF_VALUES,
+    Registration,
+    is_path,
+    is_word,
+    not_offered,
+    registration,
+)
+from quorumlab.flows.deployed.study_sweeps import (
+    WHOLE_STUDY,
+    Line,
+    first_point,
+    overrides_for,
+    read_lines,
 )
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.sim_core.errors import ConfigurationError

@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING, Any, ParamSpec
 
 from rich.console import Console
 
-from quorumlab.flows.config.calibration import expect_calibration
-from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
-from quorumlab.flows.config.overrides import override_value
+from quorumlab.flows.assembly.calibration import expect_calibration
+from quorumlab.flows.assembly.compose import compose_experiment, compose_optimisation, compose_study
+from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.environment import Output
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.python.batch_results import BatchResults

@@ -15,10 +15,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Self
 
-from quorumlab.flows.config.given import Given, Parts
-from quorumlab.flows.config.overrides import choices_of, override_value, quoted
-from quorumlab.flows.config.search_path import groups
-from quorumlab.flows.config.sweeps import key_of
+from quorumlab.flows.config.files.choices import choices_of
+from quorumlab.flows.config.files.search_path import groups
+from quorumlab.flows.config.parse.given import Given, Parts
+from quorumlab.flows.config.parse.spelling import override_value, quoted
+from quorumlab.flows.config.parse.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.python.copying.earlier_runs import Place
 from quorumlab.flows.python.copying.model_file import POLICIES

@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Mapping
 from typing import Any
 
-from quorumlab.flows.config.given import Given
+from quorumlab.flows.config.parse.given import Given
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.imported.model_objects import model_text
 from quorumlab.flows.python.plain_parameters import is_json, labels_of, values_of

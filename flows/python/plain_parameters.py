@@ -35,8 +35,8 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.flows.config.given import Given
-from quorumlab.flows.config.sweeps import MAX_COMBINATIONS
+from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.config.parse.sweeps import MAX_COMBINATIONS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_process.nested import REPLACE
 from quorumlab.sim_core.text.early_warnings import warn_early

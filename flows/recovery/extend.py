@@ -8,9 +8,9 @@ from typing import Any
 
 from hydra.core.override_parser.overrides_parser import OverridesParser
 
-from quorumlab.flows.config.hydra_errors import explained
-from quorumlab.flows.config.metric_overrides import quote_expressions
-from quorumlab.flows.config.overrides import quote_options, refuse_hostile
+from quorumlab.flows.config.parse.hydra_errors import explained
+from quorumlab.flows.config.parse.refusals import refuse_hostile
+from quorumlab.flows.config.parse.spelling import quote_expressions, quote_options
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.model_interface.lengths import OPEN

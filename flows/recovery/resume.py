@@ -21,7 +21,7 @@ from typing import Any
 
 from rich.console import Console
 
-from quorumlab.flows.config.command_line import of_the_study, with_more_command
+from quorumlab.flows.assembly.command_line import of_the_study, with_more_command
 from quorumlab.flows.environment import (
     prepare_environment,
 )
@@ -121,7 +121,7 @@ def resume_experiment(
         config = stored_config(workspace, name)
         is_simulated = _is_simulated(ledger, stored, config)
     warn = terminal.warn
-    from quorumlab.flows.config.calibration import change_of_data
+    from quorumlab.flows.assembly.calibration import change_of_data
 
     if change := change_of_data(config):
         warn(change)
@@ -133,7 +133,7 @@ def resume_experiment(
     with accepting_snapshot():
         config, points = stored_experiment(workspace, name)
         is_unnamed = name in generated_names(config, stored.key)
-        from quorumlab.flows.config.tables import with_state_of_fit
+        from quorumlab.flows.assembly.tables.draws import with_state_of_fit
 
         config = with_state_of_fit(config)
     if keys:

@@ -28,8 +28,8 @@ from prefect.utilities.templating import (
 )
 from pydantic import ValidationError
 
-from quorumlab.flows.config.own_models import own_studies, registered_models
-from quorumlab.flows.config.project_files import unreadable
+from quorumlab.flows.config.files.choices import own_studies, registered_models
+from quorumlab.flows.config.files.project_files import unreadable
 from quorumlab.flows.services.schedules import Timetable, read_timetable
 from quorumlab.flows.services.start_stop import POOL
 from quorumlab.sim_core.errors import ConfigurationError

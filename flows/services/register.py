@@ -28,8 +28,9 @@ from prefect.exceptions import ObjectNotFound
 from prefect.settings import get_current_settings
 from typer import BadParameter, Option
 
-from quorumlab.flows.config.own_models import registered_models
-from quorumlab.flows.config.registered import has_own_default
+from quorumlab.flows.config.compose.merge import initialized, unresolved
+from quorumlab.flows.config.files.choices import registered_models
+from quorumlab.flows.config.parse.hydra_errors import explained
 from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.plain_forms import deployments_in, simplify_forms
@@ -49,6 +50,7 @@ from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]
@@ -110,7 +112,7 @@ def _read_built_in_deployments() -> dict[str, Any]:
     If the project has a model of its own, the deployments of the built-in network model are omitted.
     """
     content: dict[str, Any] = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())
-    if registered_models() or has_own_default():
+    if registered_models() or _has_own_default():
         content["deployments"] = [d for d in content["deployments"] if d["name"] not in OF_NETWORK]
     return content
 
@@ -170,6 +172,16 @@ def register_deployments(built_in: dict[str, Any]) -> None:
                 print(f"{REPORT}{now.name} keeps the schedule {active}")
             for sentence in describe_differences(before, now):
                 print(f"{REPORT}{now.name}: {sentence}")
+
+
+def _has_own_default() -> bool:
+    """Return whether the project's `conf/config.yaml` chooses a user's model by default."""
+    try:
+        with initialized([], "config"), explained([]):
+            return bool(unresolved("config", []).values.get("program"))
+    except ConfigurationError as error:  # the maintenance flows must still be registered
+        BothLoggers("quorumlab.experiment").warning("%s", error)
+        return False
 
 
 def _register_project(built_in: list[Any]) -> tuple[dict[str, Timetable | None], set[str | None]]:

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from quorumlab.flows.config.overrides import override_value
+from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.system.machine import shell

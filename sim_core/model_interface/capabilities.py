@@ -14,11 +14,11 @@ that model when it is loaded.
 
 Each capability answers one question. Its main caller is in parentheses.
 
-- `Preparation`: what must be added to the settings, or stored, first? (`flows/config/values.py`)
+- `Preparation`: what must be added to the settings, or stored, first? (`flows/assembly/values.py`)
 - `Sizing`: how large is a run, and how many replicates advance together? (`runs/worker/batch.py`)
 - `Checkpointing`: is a saved state valid, and must it be signed? (`runs/checkpoints.py`)
 - `Branching`: from which step on do the settings change? (`runs/warm_ups.py`)
-- `PointNames`: which settings tell points apart? (`flows/config/compose.py`)
+- `PointNames`: which settings tell points apart? (`flows/assembly/compose.py`)
 - `Placement`: what does a run need from a machine? (`tasks/simulate.py`)
 - `LookAhead`: can the next runs be prepared together? (`runs/worker/batch.py`)
 - `SeedCheck`: does the same seed give the same results? (`tasks/simulate.py`)

@@ -3,10 +3,10 @@
 `with_given` is the only shortcut around Hydra and `Preparation.complete`. It replaces values in
 completed settings, and updates the derived values and the horizon, which may depend on them.
 
-- Sweeps, parts, designs and tables know their values in advance. `flows/config/similar_points.py`
+- Sweeps, parts, designs and tables know their values in advance. `flows/assembly/similar_points.py`
   compares the shortcut with a full composition, and stops using it if the two differ.
 - Searches, draws and calibrations choose their values later, when nothing can be composed any more.
-  `flows/config/factor_checks.py` makes the same comparison before the runs, and refuses a factor for
+  `flows/config/points/factor_checks.py` makes the same comparison before the runs, and refuses a factor for
   which the two differ.
 
 All runs of a point share its horizon, so a draw cannot change the horizon. `expect_whole_runs`

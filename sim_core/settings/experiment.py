@@ -148,7 +148,7 @@ class ExperimentSection(Frozen):
     @model_validator(mode="before")
     @classmethod
     def _fill_in_replicates(cls, given: Any) -> Any:
-        """Count the seeds, or take the default. `flows.config.default_replicates` may change that."""
+        """Count the seeds, or take the default. `flows.assembly.default_replicates` may change that."""
         if not isinstance(given, dict) or given.get("replicates") is not None:
             return given
         seeds = given.get("seeds")

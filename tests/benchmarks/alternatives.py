@@ -10,7 +10,7 @@ from typing import Any
 import duckdb
 from rich.console import Console
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.speed.benchmarks.measuring import Case
 from quorumlab.flows.speed.benchmarks.running import benchmark

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from rich.console import Console
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.speed.benchmarks.measuring import Case
 from quorumlab.flows.speed.benchmarks.running import benchmark

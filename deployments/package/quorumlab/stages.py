@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.tasks.prefect.stages import (
     compare,
     plan,

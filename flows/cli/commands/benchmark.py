@@ -190,8 +190,8 @@ def _refuse_built_in_options(words: Sequence[str]) -> None:
 def _make_composer(
     model: str | None, python: Path | None, overrides: Sequence[str], config_name: str
 ) -> Compose:
-    from quorumlab.flows.config.compose import compose_experiment
-    from quorumlab.flows.config.overrides import choose_model
+    from quorumlab.flows.assembly.compose import compose_experiment
+    from quorumlab.flows.config.parse.command import choose_model
 
     def compose(extra_overrides: Sequence[str]) -> Composed:
         all_overrides = [*choose_model(model, python), *overrides, *extra_overrides]

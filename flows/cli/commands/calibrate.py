@@ -21,7 +21,7 @@ from quorumlab.flows.cli.options import (
     overrides_of,
 )
 from quorumlab.flows.cli.starting import launch_and_print
-from quorumlab.flows.config.search_path import searching
+from quorumlab.flows.config.files.search_path import searching
 
 app = typer.Typer()
 
@@ -55,8 +55,8 @@ def calibrate(
 
     if not dry_run:
         import_shared_libraries()
-    from quorumlab.flows.config.calibration import expect_calibration
-    from quorumlab.flows.config.compose import compose_experiment
+    from quorumlab.flows.assembly.calibration import expect_calibration
+    from quorumlab.flows.assembly.compose import compose_experiment
     from quorumlab.sim_core.methods.calibration.wording import CALIBRATION
 
     context.with_resource(searching(config_path, config_dir))

@@ -20,7 +20,7 @@ from quorumlab.flows.cli.options import (
     overrides_of,
 )
 from quorumlab.flows.cli.starting import launch_and_print
-from quorumlab.flows.config.search_path import searching
+from quorumlab.flows.config.files.search_path import searching
 
 app = typer.Typer()
 
@@ -50,7 +50,7 @@ def optimise(
     from quorumlab.flows.head_start import import_shared_libraries
 
     import_shared_libraries()
-    from quorumlab.flows.config.compose import compose_optimisation
+    from quorumlab.flows.assembly.compose import compose_optimisation
     from quorumlab.sim_core.methods.search.wording import OPTIMISATION
 
     context.with_resource(searching(config_path, config_dir))

@@ -43,8 +43,8 @@ def profile(
     Takes the same [bold]KEY=VALUE[/] settings as run.
     Profiles the first replicate of the first point, and writes nothing to the ledger.
     """
-    from quorumlab.flows.config.compose import compose_experiment
-    from quorumlab.flows.config.overrides import choose_model
+    from quorumlab.flows.assembly.compose import compose_experiment
+    from quorumlab.flows.config.parse.command import choose_model
     from quorumlab.flows.speed.profiling.first_run import profile_run
 
     overrides = [*choose_model(model, python), *context.args]

@@ -26,7 +26,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from quorumlab.flows.config.overrides import as_name
+from quorumlab.flows.config.parse.names import as_name
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL, Form, Place
 from quorumlab.flows.python.copying.imported_script import ImportedScript

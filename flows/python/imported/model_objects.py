@@ -33,7 +33,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.flows.python.imported.bytecode import functions_in, instructions
 from quorumlab.flows.python.imported.differences import difference, has_other_cache, variables_of
 from quorumlab.flows.python.imported.sources import (

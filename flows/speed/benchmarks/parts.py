@@ -12,7 +12,7 @@ from functools import cache, partial
 
 import numpy as np
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.speed.benchmarks.samples import seconds_of
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.worker.batch import Job, simulate_jobs

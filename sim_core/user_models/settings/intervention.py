@@ -6,7 +6,7 @@
 The names are the model's own, so no schema knows them. This module checks only the form of the section.
 `trials/intervention.py` asks the model whether the names exist, `model_process/calling/intervention.py`
 makes the change, and `branching.py` lets runs share the steps before it. A section that a model's file only
-offers to its form never gets here (`flows/config/offered_intervention.py`).
+offers to its form never gets here (`flows/assembly/offered_intervention.py`).
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ import re
 import pytest
 import yaml
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from tests.support.commands.inline import call, own_environment
 from tests.support.docs.pages import ROOT
 from tests.support.surface import record, services

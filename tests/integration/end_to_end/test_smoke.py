@@ -25,7 +25,10 @@ from quorumlab.flows.cli.main import main
 main()
 """
 CORE = {
-    "flows": "cli cli.commands cli.commands.run config services stored terminal",
+    "flows": """
+        assembly cli cli.commands cli.commands.run
+        config config.compose config.files config.parse config.points services stored terminal
+    """,
     "tasks": """
         execution executors executors.ray guards history mlflow mlflow.contents mlflow.live mlflow.store
         monitoring prefect processes report services validation

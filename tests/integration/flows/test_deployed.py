@@ -18,8 +18,8 @@ from prefect.utilities.importtools import import_object
 from prefect.utilities.schema_tools import validate
 from sqlalchemy import text
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.search_path import CONF
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.files.search_path import CONF
 from quorumlab.flows.maintenance import benchmark, canary, reconcile
 from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.services.plain_forms import plain_form

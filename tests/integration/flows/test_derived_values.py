@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_study
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly.compose import compose_study
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import first_plan, planner_of
 from quorumlab.sim_core.methods.history import Round

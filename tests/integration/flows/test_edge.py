@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab import load
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.tasks.monitoring.sampling import read_resources

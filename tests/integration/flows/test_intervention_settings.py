@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_study
-from quorumlab.flows.config.given import Given
-from quorumlab.flows.config.registered import refuse_untrusted, registration
+from quorumlab.flows.assembly.compose import compose_study
+from quorumlab.flows.config.parse.given import Given
 from quorumlab.flows.deployed.model_form import _fields, _overrides
+from quorumlab.flows.deployed.registered import refuse_untrusted, registration
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, write
 

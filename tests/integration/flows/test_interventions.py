@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.registered import refuse_untrusted
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.deployed.model_form import model_form
+from quorumlab.flows.deployed.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import attempt, ran, write

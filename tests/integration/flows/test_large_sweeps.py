@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config import similar_points
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly import similar_points
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import plan_runs
 from tests.support.commands.projects import write

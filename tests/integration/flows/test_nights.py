@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.dashboard import page_compare
-from quorumlab.flows.config.compose import compose_experiment, compose_study
+from quorumlab.flows.assembly.compose import compose_experiment, compose_study
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.history.nights import judge_night
 from tests.support.commands.direct import run_experiment

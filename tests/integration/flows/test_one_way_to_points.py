@@ -10,9 +10,9 @@ from textwrap import dedent
 import pytest
 
 import quorumlab
-from quorumlab.flows.config import similar_points
-from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly import similar_points
+from quorumlab.flows.assembly.compose import compose_experiment, compose_optimisation
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import first_plan
 from tests.support.commands.inline import call

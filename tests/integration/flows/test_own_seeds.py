@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import command, shared_project
 

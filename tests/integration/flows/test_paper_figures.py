@@ -22,8 +22,8 @@ from prefect.client.orchestration import get_client
 from pypdf import PdfReader
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_study
-from quorumlab.flows.config.registered import refuse_untrusted
+from quorumlab.flows.assembly.compose import compose_study
+from quorumlab.flows.deployed.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.figures.plotting.files import contents_of
 from quorumlab.sim_core.figures.plotting.named_steps import mark_named_steps, move_off_marks

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.commands.inline import call
 from tests.support.commands.projects import SETTINGS, shared_project, write

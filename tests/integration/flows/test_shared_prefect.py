@@ -15,7 +15,7 @@ from rich.console import Console
 from typer import BadParameter
 
 from quorumlab.dashboard.components import links
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.flow_run import run_named_as_flow
 from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.recovery.reconcile import reconcile_workspace

@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from quorumlab.flows.config import project_files, search_path
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.search_path import CONF
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.files import project_files, search_path
+from quorumlab.flows.config.files.search_path import CONF
 
 
 def test_each_listed_built_in_study_exists():

@@ -9,7 +9,7 @@ from prefect.client.schemas.actions import WorkPoolCreate
 from prefect.exceptions import ParameterTypeError
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_study
+from quorumlab.flows.assembly.compose import compose_study
 from quorumlab.flows.deployed import form_fields
 from quorumlab.flows.deployed.experiment_steps import compose_for_worker
 from quorumlab.flows.deployed.model_form import model_form

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
-from quorumlab.flows.config.registered import refuse_unregistered, refuse_untrusted
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
+from quorumlab.flows.deployed.registered import refuse_unregistered, refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import plan_runs
 from tests.support.commands.projects import ran, shared_project, write

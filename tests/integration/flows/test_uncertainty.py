@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.overrides import override_value
+from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.deployed.model_form import model_form
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, write

@@ -8,8 +8,8 @@ import pandas as pd
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_study
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly.compose import compose_study
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import attempt, ran, shared_project, write

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from quorumlab import UserError, load, run
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
 from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 

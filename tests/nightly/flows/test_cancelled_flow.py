@@ -14,7 +14,7 @@ DEPLOYED = """
 import os
 from quorumlab.flows import experiment
 from quorumlab.flows import prefect_flow
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 
 experiment.has_lost_results = lambda *_: os.kill(os.getpid(), 9)
 prefect_flow.experiment.with_options(flow_run_name="unnamed")(

@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.cli import main
-from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.tasks.outcome import Outcome

@@ -31,7 +31,7 @@ from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import Engine
 from sqlalchemy.util import LRUCache
 
-from quorumlab.flows.config.search_path import CONF
+from quorumlab.flows.config.files.search_path import CONF
 
 KERNEL_THREAD = 0x200000
 """PF_KTHREAD, among the flags of a process in /proc/PID/stat."""

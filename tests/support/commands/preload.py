@@ -34,7 +34,7 @@ def preload():
     for name in MODULES:
         import_module(name)
     runpy.run_path(str(Path(__file__).with_name("library_caches.py")))["install_caches"]()
-    sys.modules["quorumlab.flows.config.compose"].compose_experiment([])
+    sys.modules["quorumlab.flows.assembly.compose"].compose_experiment([])
     import_module("quorumlab.sim_core.built_in.adapter.identity").model_version()
     return after_fork
 

@@ -9,8 +9,8 @@ from pathlib import Path
 from textwrap import dedent
 from typing import NamedTuple
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.runs.plan import plan_runs
 from tests.support.commands.inline import QUICK, OutcomeListener, call, run_inline
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
 from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger

@@ -18,8 +18,8 @@ from typing import Any
 import numpy as np
 import yaml
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.search_path import CONF
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.files.search_path import CONF
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.support.network.cases import merged

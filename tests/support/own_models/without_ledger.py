@@ -6,8 +6,8 @@ from contextlib import chdir
 from dataclasses import replace
 from pathlib import Path
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.runs.steps.series import decode_values

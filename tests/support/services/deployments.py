@@ -14,7 +14,7 @@ from typing import Any
 import httpx
 import psutil
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from tests.support.commands.program import (
     COMMAND,
     PATIENCE_SECONDS,

@@ -7,8 +7,8 @@ from pathlib import Path
 import nbformat
 import pytest
 
+from quorumlab.flows.assembly.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.cli.application import COMMANDS
-from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from tests.support.docs.pages import PAGES, ROOT, WITH_PLUGINS, blocks_of, commands_of, name_of
 
 

@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from quorumlab.flows.archive import container
-from quorumlab.flows.config import overrides, sweeps
+from quorumlab.flows.config.parse import refusals, sweeps
 from quorumlab.sim_core.built_in.adapter import dry_run, model
 from quorumlab.sim_core.built_in.engine.settings import SimulationConfig
 from quorumlab.sim_core.built_in.engine.settings.traffic import TableTraffic
@@ -48,7 +48,7 @@ def test_page_has_the_limits_of_the_code() -> None:
     }
     assert stated == {
         "A YAML file": [yaml_limits.MAX_BYTES, yaml_limits.MAX_VALUES, yaml_limits.MAX_DEPTH],
-        "An override": [overrides.MAX_CHARACTERS, overrides.MAX_NESTING],
+        "An override": [refusals.MAX_CHARACTERS, refusals.MAX_NESTING],
         "A sweep": [sweeps.MAX_COMBINATIONS],
         "A design": [designs.MAX_ROWS],
         "A calibration": [

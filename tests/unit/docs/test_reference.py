@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.cli.application import COMMANDS
-from quorumlab.flows.config.hydra_errors import known_keys
+from quorumlab.flows.config.parse.hydra_errors import known_keys
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.engine.entries import (
     ENTRIES,

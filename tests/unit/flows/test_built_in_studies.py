@@ -5,8 +5,8 @@ from itertools import product
 import pytest
 import yaml
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.labels import label_from
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.points.labels import label_from
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.docs.pages import ROOT
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.search_path import CONF
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.files.search_path import CONF
 from quorumlab.sim_core.runs.plan import plan_runs
 
 

@@ -17,7 +17,7 @@ import pytest
 from hydra.errors import HydraException
 from sqlalchemy.exc import OperationalError
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.environment import correct_inherited_settings
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger

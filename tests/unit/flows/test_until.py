@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import warnings_of_runs

@@ -8,7 +8,7 @@ from typing import Any, NoReturn
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.deployed import experiment_steps as deployed
 from quorumlab.flows.python import api
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from sqlalchemy import text
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.ledger.checks import verify
 from quorumlab.tasks.session import Session, open_session
 from quorumlab.tasks.validate import validate

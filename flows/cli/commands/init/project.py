@@ -15,12 +15,13 @@ import yaml  # type: ignore[import-untyped]
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
 from rich.console import Console
 
-from quorumlab.flows.config.metric_overrides import quote_expressions
-from quorumlab.flows.config.overrides import as_name, choose_model, quote_options, quote_title
-from quorumlab.flows.config.project_files import unreadable
-from quorumlab.flows.config.registered import CLASSES, registration
-from quorumlab.flows.config.study_model import names_a_model
-from quorumlab.flows.config.swept_policies import offered_settings
+from quorumlab.flows.config.files.project_files import unreadable
+from quorumlab.flows.config.files.study_model import names_a_model
+from quorumlab.flows.config.parse.command import choose_model
+from quorumlab.flows.config.parse.names import as_name
+from quorumlab.flows.config.parse.spelling import quote_expressions, quote_options, quote_title
+from quorumlab.flows.deployed.registered import CLASSES, registration
+from quorumlab.flows.deployed.swept_policies import offered_settings
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened

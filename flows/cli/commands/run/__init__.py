@@ -28,7 +28,7 @@ from quorumlab.flows.cli.options import (
     overrides_of,
 )
 from quorumlab.flows.cli.starting import launch_and_print
-from quorumlab.flows.config.search_path import searching
+from quorumlab.flows.config.files.search_path import searching
 from quorumlab.sim_core.errors import UserError
 
 PASSED_TO_HYDRA = (
@@ -114,9 +114,9 @@ def run(
 
     if not dry_run:
         import_shared_libraries()
-    from quorumlab.flows.config.compose import compose_experiment
-    from quorumlab.flows.config.own_models import warn_of_other_model
-    from quorumlab.flows.config.studies import overrides_by_study
+    from quorumlab.flows.assembly.compose import compose_experiment
+    from quorumlab.flows.config.compose.studies import overrides_by_study
+    from quorumlab.flows.config.files.choices import warn_of_other_model
 
     def compose(words: Sequence[str] = overrides) -> Any:
         config, points = compose_experiment(
@@ -154,8 +154,8 @@ def _show_configuration(arguments: list[str], config_name: str, *, multirun: boo
     """Print the configuration for `--cfg job`, and pass Hydra's other options on to Hydra."""
     from omegaconf import OmegaConf
 
-    from quorumlab.flows.config.compose import job_values
-    from quorumlab.flows.config.hydra_config import hand_to_hydra
+    from quorumlab.flows.assembly.compose import job_values
+    from quorumlab.flows.config.compose.merge import hand_to_hydra
 
     parser = argparse.ArgumentParser("quorumlab run", add_help=False, allow_abbrev=False)
     parser.add_argument("--cfg", "-c")

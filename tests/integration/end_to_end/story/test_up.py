@@ -13,7 +13,7 @@ import pytest
 from mlflow import MlflowClient
 
 from quorumlab.dashboard.components import links
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import PATIENCE_SECONDS, call_prefect
 from tests.support.services.timed_project import TimedProject, files_with

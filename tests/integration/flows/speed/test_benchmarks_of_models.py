@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from mlflow import MlflowClient
 
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.config.parse.command import choose_model
 from tests.support.commands.inline import call, run_inline
 from tests.support.own_models.planted_speed import benchmark, commit, git, walk
 from tests.support.surface.services import lost_in_mlflow

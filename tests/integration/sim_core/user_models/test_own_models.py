@@ -13,9 +13,9 @@ from pathlib import Path
 import psutil
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
-from quorumlab.flows.config.registered import refuse_unregistered
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.command import choose_model
+from quorumlab.flows.deployed.registered import refuse_unregistered
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import Segment, simulate
@@ -169,8 +169,8 @@ def test_nothing_is_left_when_the_engine_is_killed_in_compiled_code(
 ) -> None:
     """Which lets no other thread of Python run."""
     code = f"""
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model, quoted
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.refusals import choose_model, quoted
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 how = "import re; open('{tmp_path}/pid', 'w').write(str(os.getpid())); re.match('(a*)*b', 'a' * 40)"
@@ -194,8 +194,8 @@ list(simulate(plan.runs[0].spec))
 def test_child_in_a_session_of_its_own_ends_with_the_command(run: Run, tmp_path: Path, end) -> None:
     code = f"""
 import os
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model, quoted
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.refusals import choose_model, quoted
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 how = "import subprocess; child = subprocess.Popen(['sleep', '100'], start_new_session=True); "

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.registered import refuse_untrusted
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.deployed.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.runs.steps.series import decode_values

@@ -10,7 +10,7 @@ from unittest.mock import MagicMock
 import pytest
 from mlflow import MlflowClient
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import MlflowUnwatched, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.settings import TrackingConfig

@@ -20,8 +20,8 @@ from mlflow import MlflowClient
 from mlflow.entities import Run
 from rich.console import Console
 
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.cli.commands.clean.deletion import delete_named
-from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.recovery.publishing import publish_experiments
 from quorumlab.flows.recovery.reconcile import reconcile_workspace
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ValidationFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.checks.validation import finished_runs

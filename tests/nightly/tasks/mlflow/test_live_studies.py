@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_optimisation
+from quorumlab.flows.assembly.compose import compose_optimisation
 from quorumlab.sim_core.system.machine import fault_points
 from quorumlab.tasks.session import ProgressListener
 from tests.integration.tasks.mlflow import test_live

@@ -7,7 +7,7 @@ import pytest
 from hydra.errors import HydraException
 from omegaconf import OmegaConf
 
-from quorumlab.flows.config.hydra_config import initialized, unresolved
+from quorumlab.flows.config.compose.merge import initialized, unresolved
 from tests.support.commands.projects import write
 
 

@@ -9,9 +9,9 @@ from hydra import compose, initialize_config_dir
 from hydra.errors import HydraException
 from omegaconf import OmegaConf
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.hydra_config import composed
-from quorumlab.flows.config.search_path import CONF
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.compose.merge import composed
+from quorumlab.flows.config.files.search_path import CONF
 
 ACCEPTED = [
     [],

@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_study
+from quorumlab.flows.assembly.compose import compose_study
 from quorumlab.flows.recovery.extend import extended
 from quorumlab.sim_core.model_interface.registry import experiment_config
 

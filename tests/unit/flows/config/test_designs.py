@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Plan, plan_runs

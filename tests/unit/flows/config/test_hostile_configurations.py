@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Point, plan_runs

@@ -11,9 +11,10 @@ from hydra.core.override_parser.overrides_parser import OverridesParser
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorumlab.flows.config.hydra_config import initialized
-from quorumlab.flows.config.overrides import check_overrides, override_value
-from quorumlab.flows.config.sweeps import expand
+from quorumlab.flows.config.compose.merge import initialized
+from quorumlab.flows.config.parse.command import check_overrides
+from quorumlab.flows.config.parse.spelling import override_value
+from quorumlab.flows.config.parse.sweeps import expand
 from quorumlab.sim_core.errors import ConfigurationError
 
 LETTERS = st.sampled_from("ab1 ,'\"\\=:()[]{}$*-./é%#")

@@ -3,7 +3,7 @@
 import pytest
 from hydra.core.override_parser.overrides_parser import OverridesParser
 
-from quorumlab.flows.config.hydra_config import _plain_value_of
+from quorumlab.flows.config.compose.merge import _plain_value_of
 
 TEXTS = "0 -0 7 -12 007 1.50 -0.0 0.1 01.5 1. .5 1e3 1_000 1.2.3 inf 1-2 12345678901234567890"
 

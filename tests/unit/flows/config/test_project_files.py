@@ -7,9 +7,9 @@ import hydra
 import pytest
 import yaml
 
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.cli.application import application
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choices_of
+from quorumlab.flows.config.files.choices import choices_of
 from quorumlab.sim_core.errors import ConfigurationError
 
 GLOBAL = "# @package _global_\n"

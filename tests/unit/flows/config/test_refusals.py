@@ -6,8 +6,8 @@ import pytest
 from hydra.errors import ConfigCompositionException
 from omegaconf.errors import GrammarParseError
 
-from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.hydra_errors import explained
+from quorumlab.flows.assembly.compose import compose_experiment
+from quorumlab.flows.config.parse.hydra_errors import explained
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.support.commands.projects import write
 

@@ -4,7 +4,7 @@ import hashlib
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import (
     CheckpointMismatch,
     ConfigurationError,

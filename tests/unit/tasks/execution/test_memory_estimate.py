@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.launch import prepare
 from quorumlab.sim_core.built_in.adapter.dry_run import COPIES, estimated_mb
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment

@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.settings import ExecutorConfig

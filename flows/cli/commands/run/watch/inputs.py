@@ -20,7 +20,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.files.project_files import leaves
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.runs.plan import Point

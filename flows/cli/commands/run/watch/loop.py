@@ -18,7 +18,7 @@ from rich.console import Console
 
 from quorumlab.flows.cli.commands.run.watch.inputs import SOURCES, Inputs, plugin_files
 from quorumlab.flows.cli.commands.run.watch.saves import COST, Saves
-from quorumlab.flows.config.search_path import in_project, noting_files
+from quorumlab.flows.config.files.search_path import in_project, noting_files
 from quorumlab.flows.launch import keeping_old, launch_study
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.flows.terminal.progress import Terminal

@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 from rich.console import Console
 
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.cli.commands.clean.deletion import delete_named
-from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.stored.clean_up import REPORT
 from quorumlab.sim_core.errors import OwnershipLost, UserError
 from quorumlab.sim_core.ledger.access import opened

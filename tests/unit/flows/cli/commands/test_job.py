@@ -6,8 +6,8 @@ from contextvars import copy_context
 
 import pytest
 
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.cli.commands.job import running as command
-from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.sim_core.errors import Interrupted, RunFailed
 from quorumlab.sim_core.system.folders.workspace import open_workspace

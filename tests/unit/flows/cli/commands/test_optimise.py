@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
+from quorumlab.flows.assembly.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.stored.plan import stored_plan
 from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment

@@ -7,7 +7,7 @@ from functools import cache
 
 import pytest
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core import hashing
 from quorumlab.sim_core.built_in.adapter import identity
 from quorumlab.sim_core.built_in.adapter.pin import file_hashes, read_pin

@@ -3,7 +3,7 @@
 import pytest
 
 import quorumlab
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.built_in.adapter.model import NETWORK
 
 

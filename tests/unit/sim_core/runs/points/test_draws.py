@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.runs.plan import plan_runs

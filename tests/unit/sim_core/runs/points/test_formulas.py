@@ -6,7 +6,7 @@ import random
 import pytest
 from omegaconf import OmegaConf
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, with_values
 from quorumlab.sim_core.runs.points.formulas import RESOLVER, calculated, for_omegaconf

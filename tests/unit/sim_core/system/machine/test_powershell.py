@@ -3,7 +3,7 @@
 import pytest
 from hydra.core.override_parser.overrides_parser import OverridesParser
 
-from quorumlab.flows.config.quoting import corrected
+from quorumlab.flows.config.parse.corrections import corrected
 from quorumlab.sim_core.system.machine.shell import for_powershell
 
 

@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.speed.estimates.dry_run import show_dry_run
 from quorumlab.sim_core.built_in.engine.random_streams import Streams
 from quorumlab.sim_core.built_in.engine.settings.traffic import TableColumns

@@ -1,0 +1,1 @@
+"""Assemble an experiment from its overrides, its files and its model."""

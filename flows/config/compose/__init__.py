@@ -1,0 +1,1 @@
+"""Stage 2: merge files and overrides with Hydra."""

@@ -1,0 +1,407 @@
+"""Use Hydra to compose `conf/`, plug-ins and overrides into ordinary Python values.
+
+Hydra keeps its state in globals, so everything here happens within `initialized`, which afterwards
+restores the calling program's Hydra instance. Composition has two steps:
+
+1. `unresolved` merges the files and the overrides. Interpolations such as `${parameters.tills}` are
+   still strings, so that other modules can see which values depend on which.
+2. `composed` resolves the interpolations, after checking that they read no environment variable and
+   do not grow too large.
+
+Hydra needs about a fifth of a second for one composition, which would add up to minutes for a sweep
+of a thousand points. `unresolved` therefore takes a shortcut. It passes to Hydra only the overrides
+that may change the structure of the configuration, and caches the result. The remaining overrides,
+called *plain*, each set one simple value, and are applied to a copy of the cached result. For
+example, the points of `model=external parameters.tills=1,2,3` share a single composition of
+`model=external`. If the shortcut could give a different result, as when a key is set twice, all
+overrides are passed to Hydra.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import lru_cache, partial
+from itertools import accumulate
+from pathlib import Path
+from typing import Any
+
+import hydra
+from hydra.core.config_store import ConfigStore
+from hydra.core.global_hydra import GlobalHydra
+from hydra.core.override_parser.overrides_parser import OverridesParser
+from hydra.errors import MissingConfigException
+from omegaconf import MISSING, OmegaConf
+from pydantic import BaseModel, ValidationError
+
+from quorumlab.flows.config.compose.interpolations import refuse_large_interpolations
+from quorumlab.flows.config.compose.variables import explained_copying, take_variables
+from quorumlab.flows.config.files.project_files import (
+    ProjectFile,
+    files_read,
+    folders_of_users,
+    leaves,
+    project_files,
+)
+from quorumlab.flows.config.files.search_path import CONF, files_of
+from quorumlab.flows.config.parse.command import check_overrides
+from quorumlab.flows.config.parse.given import Given, set_key, set_names
+from quorumlab.flows.config.parse.hydra_errors import explained, owners_of
+from quorumlab.flows.config.parse.names import is_foreign, names_in, with_readable_key
+from quorumlab.flows.config.parse.refusals import hydra_advice, not_data
+from quorumlab.flows.config.parse.spelling import quoted
+from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.lengths import STEPS, tied_parameter
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
+from quorumlab.sim_core.model_interface.registry import MODELS, load_model, model_names
+from quorumlab.sim_core.runs.point_maker import value_at
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
+from quorumlab.sim_core.runs.points.formulas import RESOLVER, calculated, for_omegaconf
+from quorumlab.sim_core.schema import copied
+from quorumlab.sim_core.settings.metrics.arithmetic import FormulaError
+from quorumlab.sim_core.text.messages import describe_validation, shown
+
+Values = dict[str, Any]
+PLAIN = re.compile(
+    r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+|check_seed|isolation)=[\w.-]+"
+    r"|(program|python)='[^'\\$]*'"
+)
+"""An override that sets one number or word, or the string from `--model` or `--python`."""
+DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
+"""A number that Hydra and Python parse in the same way."""
+INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
+OPEN_SECTION = re.compile(
+    r"\+*(parameters|classes|metrics|outcomes|figures|titles|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
+)
+"""Sections whose keys Hydra does not know, because users choose them or the default is null."""
+NOT_IN_CONF = re.compile(
+    r"experiment(\.|=\{(.*,)?\s*)title\s*[=:]|optimise(\.|=\{(.*,)?\s*)choices\s*[=:.]"
+)
+"""An override of a setting that `conf/` leaves out, because quorumlab usually fills it in."""
+_now_values: dict[object, str] = {}
+"""Values of `${now:...}`, which all points of an experiment share."""
+_cached_files: list[object] = []
+"""Paths and modification times of the files in `conf/` that the cached compositions used."""
+
+
+@contextmanager
+def initialized(
+    overrides: Sequence[str], config_name: str
+) -> Iterator[tuple[list[str], dict[str, Path]]]:
+    """Initialise Hydra with `conf/` for the duration of the block.
+
+    Yield the result of `check_overrides`: the checked overrides, and the workspace that they set.
+    Cached compositions are discarded if a file has changed, or if the user has configuration
+    folders.
+
+    Raises:
+        ConfigurationError: an override is refused, or values composed in the block fail validation.
+    """
+    checked = check_overrides(overrides, config_name)
+    files = [(str(path), path.stat().st_mtime_ns) for path in sorted(CONF.rglob("*.yaml"))]
+    _now_values.clear()
+    if files != _cached_files or folders_of_users():
+        owners_of.cache_clear()
+        _compose.cache_clear()
+        _cached_files[:] = [*files, *folders_of_users()]
+    callers_hydra = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
+    GlobalHydra.instance().clear()
+    try:
+        with (
+            project_files(checked[0]),
+            hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"),
+            planning_cache(checked[1].get("workspace")),
+        ):
+            try:
+                yield checked
+            except ValidationError as error:
+                raise ConfigurationError(describe_validation(error)) from error
+    finally:
+        GlobalHydra.instance().hydra = callers_hydra
+
+
+@dataclass(frozen=True)
+class Composition:
+    """The result of Hydra's merge, with interpolations unresolved."""
+
+    values: Values
+    hydra: Values
+    """The settings of Hydra itself."""
+    files: tuple[ProjectFile, ...]
+    """The user's files that were merged."""
+
+
+def composed(config_name: str, overrides: Sequence[str]) -> Values:
+    """Return the result of `hydra.compose` as plain, resolved values.
+
+    Raises:
+        HydraException: as `hydra.compose` does.
+        OmegaConfBaseException: as `hydra.compose` does.
+        ConfigurationError: a value is missing, reads the environment, or is too large when
+            resolved.
+    """
+    composition = unresolved(config_name, overrides)
+    texts = {key: text for key, text in leaves(composition.values) if isinstance(text, str)}
+    for key, text in texts.items():
+        if text == MISSING:
+            raise ConfigurationError(f"this needs a value. Pass {key}=VALUE", key=key)
+        if reason := not_data(f"{key}={text}"):
+            raise ConfigurationError(f"{reason}", key=key)
+    if not any("${" in text for text in texts.values()):
+        return composition.values
+    # `${hydra:KEY}` needs a running Hydra job, so it becomes a plain reference.
+    values = _replace_in_strings(composition.values, "${hydra:", "${hydra.")
+    # The overrides of a study's points are resolved later, in each point.
+    points = {key: values.pop(key) for key in ("points",) if key in values}
+    if _ties_steps_to_a_default(texts, values):  # escaped, so that the model gets the reference
+        values["simulation"]["steps"] = "\\" + texts[STEPS]
+    refuse_large_interpolations(values)
+    if not OmegaConf.has_resolver("calc"):  # keep a `calc` resolver of the calling program
+        values = _with_formulas(values)
+    job = values.pop("hydra", {}).get("job", {})
+    settings = composition.hydra if any("${hydra" in text for text in texts.values()) else {}
+    config = OmegaConf.create(
+        {**values, "hydra": settings | {"job": settings.get("job", {}) | job}}
+    )
+    OmegaConf.get_cache(config)["now"] = _now_values
+    resolved = _resolve_keys(config, values)
+    if job:
+        resolved["hydra"] = {"job": _resolve_keys(config.hydra.job, job)}
+    return resolved | {key: composition.values[key] for key in points}
+
+
+def _ties_steps_to_a_default(texts: Mapping[str, str], values: Values) -> bool:
+    """Return whether the steps are a parameter that is not set, and nothing else depends on them."""
+    key = tied_parameter(texts.get(STEPS))
+    is_source = any(STEPS in text for text in texts.values())
+    return key is not None and not is_source and part_at(values, key) is ABSENT
+
+
+def _resolve_keys(config: Any, keys: Iterable[str]) -> Values:
+    parts = {key: config[key] for key in keys}
+    return {
+        key: OmegaConf.to_container(part, resolve=True) if OmegaConf.is_config(part) else part
+        for key, part in parts.items()
+    }
+
+
+def _with_formulas(value: Any, key: str = "") -> Any:
+    """Return `value` with each `${calc:...}` rewritten so that OmegaConf can resolve it."""
+    if isinstance(value, dict):
+        return {name: _with_formulas(part, f"{key}.{name}") for name, part in value.items()}
+    if isinstance(value, list):
+        return [_with_formulas(part, key) for part in value]
+    try:
+        rewritten = for_omegaconf(value) if isinstance(value, str) else value
+    except FormulaError as error:
+        raise ConfigurationError(str(error), key=key.lstrip(".")) from error
+    if rewritten is not value and not OmegaConf.has_resolver(RESOLVER):
+        OmegaConf.register_new_resolver(RESOLVER, calculated)
+    return rewritten
+
+
+def _replace_in_strings(value: Any, old: str, new: str) -> Any:
+    if isinstance(value, dict):
+        return {key: _replace_in_strings(part, old, new) for key, part in value.items()}
+    if isinstance(value, list):
+        return [_replace_in_strings(part, old, new) for part in value]
+    return value.replace(old, new) if isinstance(value, str) else value
+
+
+def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
+    """Merge files and overrides with Hydra, and leave the interpolations unresolved.
+
+    A merge takes a fifth of a second. The points of a sweep mostly differ in plain values (single
+    numbers or words), so these values are set on a copy of the cached composition. Keys with
+    characters that Hydra's grammar does not allow are also set on that copy.
+
+    Raises:
+        HydraException: as `hydra.compose` does.
+    """
+    given = [word for word in overrides if isinstance(word, Given)]
+    typed = [word for word in overrides if not isinstance(word, Given)]
+    overrides = adding_parameters(_allow_intervention_keys(config_name, typed))
+    foreign = [w for w in overrides if w.startswith("+") and is_foreign(w)]
+    overrides = [word for word in overrides if word not in foreign]
+    structural = tuple(word for word in overrides if not _is_plain(word))
+    keys = [word.partition("=")[0].lstrip("+~") for word in overrides]
+    can_use_shortcut = len(set(keys)) == len(keys) and "{" not in "".join(structural)
+    if can_use_shortcut:
+        composition = _compose(config_name, structural)
+        values = copied(composition.values)
+        can_use_shortcut = "${hydra" not in repr(values) and all(
+            _set_plain_value(values, word) for word in overrides if word not in structural
+        )
+    if not can_use_shortcut:
+        # If an override is invalid, Hydra reports the mistake.
+        composition = _compose(config_name, tuple(overrides))
+        values = copied(composition.values)
+    for word in foreign:
+        set_names(values, names_in(word), _value_of(word))
+    for given_value in given:
+        if not _is_below_interpolation(values, given_value.key):
+            set_key(values, given_value.key, given_value.value if given_value.is_inert else None)
+    return Composition(values, composition.hydra, composition.files)
+
+
+def _is_below_interpolation(values: Values, key: str) -> bool:
+    """Return whether a key lies in a section such as `rates: ${usual}`, which must be resolved first."""
+    sections = accumulate(key.split(".")[:-1], "{}.{}".format)
+    parts = (value_at(values, section) for section in sections)
+    return any(isinstance(part, str) and "${" in part for part in parts)
+
+
+def _is_plain(override: str) -> bool:
+    """Return whether an override is plain, meaning that it sets a single value.
+
+    An override that chooses a file from one of the user's config groups is not plain.
+    """
+    if not PLAIN.fullmatch(override):
+        return False
+    key = override.partition("=")[0]
+    return "." in key or not current_planning_cache().once(f"choices {key}", partial(files_of, key))
+
+
+def _allow_intervention_keys(config_name: str, overrides: Sequence[str]) -> list[str]:
+    """If the model is a user's model, allow any key under `intervention.`.
+
+    For other models, Hydra checks these keys.
+    """
+    others = [word for word in overrides if not INTERVENTION.match(word)]
+    if (
+        len(others) == len(overrides)
+        or unresolved(config_name, others).values.get("model") != "external"
+    ):
+        return list(overrides)
+    return [f"++{word.lstrip('+')}" if INTERVENTION.match(word) else word for word in overrides]
+
+
+def adding_parameters(overrides: Sequence[str]) -> list[str]:
+    """Prefix an override with `++` if Hydra does not know its key, as for parameters and metrics.
+
+    >>> adding_parameters(["parameters.wolves=10", "model=external"])
+    ['++parameters.wolves=10', 'model=external']
+    >>> adding_parameters(["experiment.title=a", "experiment={seed: 1, title: a}", "experiment.seed=1"])
+    ['++experiment.title=a', '++experiment={seed: 1, title: a}', 'experiment.seed=1']
+    """
+    return [
+        f"++{word.lstrip('+')}" if OPEN_SECTION.match(word) or NOT_IN_CONF.match(word) else word
+        for word in overrides
+    ]
+
+
+def _set_plain_value(values: Values, override: str) -> bool:
+    """Set a plain value; return whether that was possible."""
+    section, _, name = override.lstrip("+").partition("=")[0].rpartition(".")
+    parent = value_at(values, section) if section else values
+    is_new = override.startswith("++")
+    if not isinstance(parent, dict) or isinstance(parent.get(name, None if is_new else {}), dict):
+        return False
+    parent[name] = _plain_value_of(override)
+    return True
+
+
+@lru_cache(maxsize=256)
+def _plain_value_of(override: str) -> Any:
+    """Parse a plain value. Cached, since Hydra's parser is slow and points share most overrides."""
+    if number := DECIMAL.fullmatch(override.partition("=")[2]):
+        return float(number[0]) if number[2] else int(number[0])
+    return _value_of(override)
+
+
+def _value_of(override: str) -> Any:
+    parsed = OverridesParser.create().parse_override(with_readable_key(override))
+    if parsed.is_sweep_override():
+        raise ConfigurationError(
+            f"{shown(override.lstrip('+'))}: add -m to sweep over these values"
+        )
+    return parsed.value()
+
+
+@lru_cache(maxsize=256)
+def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
+    earlier = files_read()
+    try:
+        with explained_copying():
+            config = hydra.compose(config_name, list(overrides), return_hydra_config=True)
+    except MissingConfigException as error:
+        group, _, name = str(error.missing_cfg_file).partition("/")
+        if name not in (
+            model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()
+        ):
+            raise
+        provide_plugins([f"{group}={name}"])  # a file has chosen this plug-in
+        return _compose(config_name, overrides)
+    values: Any = OmegaConf.to_container(config)
+    settings = values.pop("hydra")
+    for group in ("hydra/launcher", "hydra/sweeper"):
+        if settings["runtime"]["choices"].get(group) != "basic":
+            raise ConfigurationError(f"{hydra_advice(group)}", key=group)
+    values |= take_variables(settings["job"])
+    # A file that is read again gets a new record.
+    files = tuple(file for file in files_read() if not any(file is record for record in earlier))
+    return Composition({str(key): value for key, value in values.items()}, settings, files)
+
+
+def provide_plugins(overrides: Iterable[str]) -> None:
+    """Register the plug-ins that the overrides choose with Hydra, using their schemas' defaults.
+
+    Raises:
+        ConfigurationError: a chosen plug-in cannot be used.
+    """
+    for override in overrides:
+        key, _, value = override.lstrip("+~").partition("=")
+        group = key.partition("@")[0]
+        if group != "model" and group not in ENTRY_POINTS:
+            continue
+        for name in (part.strip(" '\"") for part in value.split(",")):
+            if name in current_planning_cache().once(f"choices {group}", partial(files_of, group)):
+                continue
+            if group == "model":
+                settings = defaults_of(load_model(name).experiment.settings)
+                settings["model"] = settings["model"] or name
+                _store(group, name, settings, package="_global_")
+            elif name in offers(group):
+                _store(group, name, defaults_of(load(group, name).config))
+
+
+def defaults_of(schema: type[BaseModel]) -> Values:
+    """Return the defaults of a schema as plain values, with None for required fields."""
+    required = {name: None for name, field in schema.model_fields.items() if field.is_required()}
+    defaults: Values = schema.model_construct(**required).model_dump(mode="json", warnings=False)
+    return defaults
+
+
+def _store(group: str, name: str, node: Values, package: str | None = None) -> None:
+    store = ConfigStore.instance().store
+    store(group=group, name=name, node=node, package=package, provider="plug-in")
+
+
+def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
+    """Let Hydra's command line handle --cfg, --info and shell completion."""
+    others, workspace = check_overrides(overrides, config_name)
+    others += [f"++{key}={quoted(str(path))}" for key, path in workspace.items()]
+    # Hydra's parser needs all KEY=VALUE words together, and not right after --info.
+    overrides = sorted(others, key=lambda word: word.startswith("-") or not set(word) & set("=~"))
+    for group in ENTRY_POINTS:
+        for kind in offers(group):  # listed without importing the plug-in
+            if kind not in files_of(group):
+                _store(group, kind, {"kind": kind})
+    for name in set(model_names()) - set(MODELS):
+        _store("model", name, {"model": name}, package="_global_")
+    provide_plugins(overrides)
+    sys.argv = ["quorumlab", *adding_parameters(_allow_intervention_keys(config_name, overrides))]
+
+    @hydra.main(version_base=None, config_path=str(CONF), config_name=config_name)
+    def show(config: object) -> None:
+        del config
+
+    os.environ["HYDRA_FULL_ERROR"] = "1"  # raise errors instead of printing them
+    with project_files(), explained(overrides), explained_copying():
+        show()

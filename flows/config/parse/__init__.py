@@ -1,0 +1,1 @@
+"""Stage 1: check and parse the overrides that users type."""

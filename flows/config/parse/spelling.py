@@ -1,0 +1,160 @@
+"""Spell values in Hydra's grammar, with the quotes that users may leave out."""
+
+from __future__ import annotations
+
+import json
+import re
+
+from quorumlab.flows.config.files.title_strings import SETTING
+from quorumlab.flows.config.parse.names import without_quoted_names
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.points.formulas import (
+    START,
+    interpolations,
+    with_interpolations,
+    with_quoted_formulas,
+)
+from quorumlab.sim_core.text.messages import shown
+
+SBATCH_KEYS = ("executor.sbatch", "executor.array_sbatch")
+BARE_PATHS = re.compile(
+    r"(\+*(?:[\w.]*path|uncertainty\.table|calibrate\.data)=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)"
+)
+"""Matches an override that sets a path without Hydra's quotes, lists, functions or escapes."""
+KEYS = re.compile(
+    r"\+*(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
+    r"|figures(\.[^.]+(\.[xy])?)?|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
+)
+OUTCOME = re.compile(r"\+*outcomes\..+")
+HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"
+QUOTED = r"'(?:\\.|[^'\\])*'" + r'|"(?:\\.|[^"\\])*"'
+PLAIN = r"""[^()'"\\]"""
+CALL = rf"\b(?!(?:{HYDRAS_OWN})\()\w+\((?:{PLAIN}|\({PLAIN}*\))*\)"
+NAME = r"\b[A-Za-z_][\w.]*"
+AT_STEP = rf"{NAME}\[ *-?\d+ *\]"
+LIMIT = r" *(?:[<>]=?|[=!]=) *[-+.\deE]+"
+EXPRESSION = re.compile(
+    rf"{QUOTED}|(?P<key>{CALL})(?= *: *[-+.\d])"
+    rf"|(?P<value>(?:(?:{CALL}|{AT_STEP})(?:{LIMIT})?|{NAME}{LIMIT})(?::higher|:lower)?)"
+)
+
+
+def quote_expressions(override: str) -> str:
+    r"""Quote the expressions in an override of a setting that names metrics.
+
+    >>> print(quote_expressions("comparison.metrics=[mean(ill[2:]):lower, 'max(ill)', length]"))
+    comparison.metrics=['mean(ill[2:]):lower', 'max(ill)', length]
+    >>> print(quote_expressions("comparison.cost={max(ill): 2}"))
+    comparison.cost={max\(ill\): 2}
+    >>> print(quote_expressions("outcomes.worst=max(ill[5:], dead) / 2"))
+    outcomes.worst='max(ill[5:], dead) / 2'
+    """
+    key, equals, value = override.partition("=")
+    if OUTCOME.fullmatch(key) and re.search(r"[][()<>=!^`]", value) and "'" not in value:
+        return override if value.startswith('"') else f"{key}='{value}'"
+    return key + equals + EXPRESSION.sub(_quoted, value) if KEYS.fullmatch(key) else override
+
+
+def _quoted(match: re.Match[str]) -> str:
+    if match["key"]:  # Hydra does not support quoted keys
+        return re.sub(r"[()\[\]{}:=, ]", r"\\\g<0>", match["key"])
+    return f"'{match[0]}'" if match["value"] else match[0]
+
+
+def for_hydra(override: str) -> str:
+    """Rewrite the quotes in an override so that Hydra can parse it.
+
+    The override may come from a command, a point or a sweep.
+    """
+    return quote_paths(quote_formulas(without_quoted_names(override)))
+
+
+def quote_formulas(override: str) -> str:
+    """Let users type a formula without the quotes that Hydra and OmegaConf each need.
+
+    The outer quotes are double quotes, because OmegaConf also parses the override and does not
+    support escaped quotes.
+
+    >>> print(quote_formulas("parameters.b=${calc:sqrt(${parameters.a})},1"))
+    parameters.b="${calc:'sqrt(${parameters.a})'}",1
+    """
+    key, equals, value = override.partition("=")
+    if not START.search(value) or "\\" in value:
+        return override
+    hidden = iter(interpolations(value))
+    masked = with_interpolations(value, lambda _: "\0")
+
+    def with_quotes(item: re.Match[str]) -> str:
+        text = re.sub("\0", lambda _: next(hidden), item[0].strip("'\""))
+        return '"{}"'.format(with_quoted_formulas(text).replace('"', "'"))
+
+    # If an item of a sweep, a list or a dictionary contains a formula, the whole item is quoted,
+    # including any text around the formula.
+    items = r"""'[^'"]*'|"[^'"]*"|[\w./-]*(?:\0[\w./-]*)+"""
+    return key + equals + re.sub(items, lambda x: with_quotes(x) if "\0" in x[0] else x[0], masked)
+
+
+def quote_title(override: str) -> str:
+    r"""Quote a title, so that users can write it as in a study's file (`title_strings.py`).
+
+    >>> print(quote_title(r"titles.rate=Rate ${\beta}$, per day"))
+    titles.rate='Rate \${\beta}$, per day'
+    """
+    found = SETTING.fullmatch(override)
+    if found is None:
+        return override
+    key, value = found.groups()
+    is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "'\""
+    return f"{key}=" + re.sub(r"(?<!\\)\$\{", r"\\${", value if is_quoted else quoted(value))
+
+
+def quote_options(override: str) -> str:
+    """Quote `sbatch` options, so that users can write them as they would for `sbatch` itself.
+
+    >>> print(quote_options("executor.sbatch=--nodelist=a,b -c 4"))
+    executor.sbatch='--nodelist=a,b -c 4'
+    """
+    key, _, value = override.partition("=")
+    is_bare = key.lstrip("+") in SBATCH_KEYS and value.lstrip().startswith("-")
+    return f"{key}={quoted(value)}" if is_bare else override
+
+
+def quote_paths(override: str) -> str:
+    """Quote the paths that Hydra would misread. Commas still separate the values of a sweep.
+
+    >>> print(quote_paths("traffic.path=year=2019/a.csv,b.csv"))
+    traffic.path='year=2019/a.csv',b.csv
+    """
+    if (match := BARE_PATHS.fullmatch(override)) is None:
+        return override
+    paths = map(str.strip, match[2].split(","))
+    return match[1] + ",".join(quoted(p) if re.search(r"(?a)[^\w./+-]", p) else p for p in paths)
+
+
+def quoted(text: str) -> str:
+    r"""Return a string in quotes, escaped so that Hydra parses it back to the same string.
+
+    >>> print(quoted("it's"))
+    'it\'s'
+    """
+    escaped = re.sub(r"\\+(?='|\Z)", lambda match: match[0] * 2, text)
+    return "'" + escaped.replace("'", "\\'") + "'"
+
+
+def override_value(value: object) -> str:
+    """Return a value in Hydra's grammar. Keys of mappings must be words.
+
+    >>> print(override_value({"a": [1.5, "x,y", None]}))
+    {a:[1.5,'x,y',null]}
+    """
+    if isinstance(value, dict):
+        if invalid_keys := [key for key in value if not re.fullmatch(r"[\w-]+", str(key))]:
+            raise ConfigurationError(
+                f"{shown(invalid_keys[0])}: expected a key of letters and digits"
+            )
+        return "{" + ",".join(f"{key}:{override_value(part)}" for key, part in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(override_value, value)) + "]"
+    if isinstance(value, float):
+        return repr(value)
+    return quoted(value) if isinstance(value, str) else json.dumps(value)

@@ -1,0 +1,1 @@
+"""Stage 4: what makes the points of an experiment."""

@@ -1,0 +1,169 @@
+"""Check the factors of a design, a search, draws or a calibration, before any point is made."""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from pydantic import ValidationError
+
+from quorumlab.flows.config.files.choices import choices_of, is_group
+from quorumlab.flows.config.parse.given import Given
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.capabilities import Preparation
+from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
+from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
+from quorumlab.sim_core.runs.plan import STEPS_ARE_NO_FACTOR
+from quorumlab.sim_core.runs.point_maker import KEEP, value_at, with_given
+from quorumlab.sim_core.runs.points.derived import ABSENT, INTERPOLATIONS, is_within, part_at
+from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.factors import Factor, bounded
+from quorumlab.sim_core.text.messages import describe_validation, did_you_mean, shown, similar_names
+
+MAX_ENDS = 50
+"""Values of a factor that are checked alone. The others are checked with their points."""
+Compose = Callable[[Sequence[str]], dict[str, Any]]
+"""From further overrides to the completed values of a configuration."""
+
+
+def choices_in(row: Mapping[str, Any], group_keys: Sequence[str]) -> tuple[str, ...]:
+    """Return the overrides that choose a row's options of config groups."""
+    return tuple(f"{key}={row[key]}" for key in group_keys if key in row)
+
+
+def given_in(factors: Mapping[str, Factor], row: Sequence[Any]) -> dict[str, Any]:
+    """Return the values of a row by their keys, without its empty cells."""
+    return {key: value for key, value in zip(factors, row, strict=True) if value is not KEEP}
+
+
+def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
+    """Check the factors, as far as that is possible without a configuration.
+
+    Raises:
+        ConfigurationError: a factor cannot affect results, or a factor is a config group and one of
+            its values is not an option of that group.
+    """
+    for key, factor in factors.items():
+        if key == "simulation.steps":
+            raise ConfigurationError(STEPS_ARE_NO_FACTOR, key=place)
+        top = key.split(".")[0]
+        if top in ExperimentConfig.model_fields and top not in ModelSettings.model_fields:
+            raise ConfigurationError(
+                f"{key} never changes a result, or is the same for the whole experiment", key=place
+            )
+        names = choices_of(key) if is_group(key) else []
+        invalid = [f for f in factor if f not in names] if isinstance(factor, list) else [factor]
+        if names and invalid:
+            raise ConfigurationError(
+                f"{key} is a group and takes a list of its choices, not {shown(invalid[0])}. "
+                f"Choose from {', '.join(names)}",
+                key=place,
+            )
+
+
+def check_ends(
+    factors: Mapping[str, Factor],
+    rows: Sequence[Mapping[str, Any]],
+    compose: Compose,
+    place: str,
+    *,
+    may_add: bool = False,
+) -> None:
+    """Check the ends of each factor alone, so that a message can name it and the bound.
+
+    Args:
+        factors: The factors to check, by dotted key.
+        rows: The values of each point. They tell which factors occur with which config group options.
+        compose: Composes the configuration with additional overrides.
+        place: The setting that defines the factors, for error messages.
+        may_add: Whether a factor may be a parameter that has no value yet. As in a sweep, the model
+            then decides whether it takes that parameter.
+
+    Raises:
+        ConfigurationError: a factor does not exist, or one of its values is not allowed.
+    """
+    group_keys = list(filter(is_group, factors))
+    used: dict[tuple[str, ...], set[str]] = {}
+    for row in rows:
+        used.setdefault(choices_in(row, group_keys), set()).update(row)
+    for choices, keys in used.items():
+        values = compose(choices)
+        for key in (key for key in factors if key in keys and key not in group_keys):
+            ends = ends_of(factors[key])
+            is_new = may_add and key.startswith("parameters.") and part_at(values, key) is ABSENT
+            with_key = compose([*choices, Given(key, ends[0])]) if is_new else values
+            expect_key(with_key, key, place)
+            for value in ends:
+                _expect_allowed(with_key, key, value, place)
+
+
+def ends_of(given: Factor) -> list[Any]:
+    """Return the values with which a factor is checked."""
+    if isinstance(factor := bounded(given), list):
+        return factor[:MAX_ENDS]
+    if factor.integer:
+        return [int(factor.low), int(factor.high)]
+    # An integer key may accept both ends, so also try a value between them.
+    return [factor.low, factor.high, factor.low + (factor.high - factor.low) / math.pi]
+
+
+def expect_key(values: dict[str, Any], key: str, place: str) -> None:
+    """Check that a configuration has a single value or a list at a key.
+
+    Raises:
+        ConfigurationError: it has not.
+    """
+    above, _, last = key.rpartition(".")
+    section = value_at(values, above) if above else values
+    value = part_at(values, key)
+    if value is ABSENT or isinstance(value, dict):
+        near = similar_names(last, section if isinstance(section, dict) else (), most=3)
+        hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."
+        raise ConfigurationError(
+            f"no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job",
+            key=place,
+        )
+
+
+def _expect_allowed(values: dict[str, Any], key: str, value: Any, place: str) -> None:
+    # The values that are derived from this one are checked later, with each point.
+    changed = with_given(values | {INTERPOLATIONS: {}}, {key: value})
+    try:
+        load_model(changed["model"]).experiment.model_validate(changed)
+    except ValidationError as error:
+        problems = error.errors()
+        if any(problem["loc"] for problem in problems):  # else bounds do not fit together
+            whole = any(problem["type"] == "int_from_float" for problem in problems)
+            advice = ". Add integer: true to its range" if whole else ""
+            raise ConfigurationError(f"{describe_validation(error)}{advice}", key=place) from error
+
+
+def expect_settable_later(ends: Mapping[str, Sequence[Any]], compose: Compose) -> None:
+    """Check that `with_given` is right for keys whose values are drawn or searched for.
+
+    A model's parameters and the values of an intervention are not compared. They only reach the
+    model's code, and composing their extreme values would start trials of the model.
+
+    Args:
+        ends: The values with which to check each key.
+        compose: Composes the configuration with additional overrides.
+
+    Raises:
+        ConfigurationError: the model completes its settings differently for one of these values.
+    """
+    keys = [key for key in ends if not is_within(key, ["parameters", INTERVENTION])]
+    values = compose([]) if keys else {}
+    if not values or not isinstance(load_model(values["model"]), Preparation):
+        return
+    for key in (key for key in keys if part_at(values, key) is not ABSENT):
+        for value in itertools.islice(ends[key], MAX_ENDS):
+            quick = experiment_config(with_given(values, {key: value}))
+            if quick != experiment_config(compose([Given(key, value)])):
+                raise ConfigurationError(
+                    f"{key} cannot be drawn or searched for, because it decides how the model is "
+                    "run. Sweep it with -m instead",
+                    subjects=(key,),
+                )

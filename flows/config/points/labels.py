@@ -1,0 +1,159 @@
+"""The labels of swept points, such as `strict_limit-0.2`. Stored experiments find their points by label."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.config.parse.names import as_name, names_in
+from quorumlab.flows.config.parse.sweeps import is_choice
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.points.coordinates import Coordinates, mentions
+from quorumlab.sim_core.runs.points.point_values import flatten, plain_name
+from quorumlab.sim_core.runs.points.slices import PART
+from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY
+
+FIELD = re.compile(r"\{([^{}:]*)(?::\.(\d)f)?\}")
+PATTERN_KEY = "experiment.labels"
+
+
+def parts_for(pattern: str | None, parts: Mapping[str, Sequence[str]]) -> set[str]:
+    """Return the parts that set all fields of a pattern. The others keep the usual labels.
+
+    If no part does, a field is probably misspelt. All parts are then returned, so that `label_from` says so.
+    """
+    wanted = {plain_name(match[1]) for match in FIELD.finditer(pattern or "")}
+    fitting = {part for part, own in parts.items() if wanted <= _fields_of(part, own).keys()}
+    return fitting or set(parts)
+
+
+def _fields_of(part: str, overrides: Sequence[str]) -> dict[str, str]:
+    pairs = (word.lstrip("+").partition("=") for word in overrides)
+    return {PART: part} | {plain_name(key): value for key, _, value in pairs}
+
+
+def label_from(pattern: str, part: str, overrides: Sequence[str]) -> str:
+    """Return the label that `experiment.labels` gives to a point of a part.
+
+    >>> label_from("{part}-{rate:.2f}-{rule}", "wet", ["parameters.rate=0.6", "rule=fifo"])
+    'wet-0.60-fifo'
+
+    Raises:
+        ConfigurationError: a field is no key of the part, or the result is no label.
+    """
+    values = _fields_of(part, overrides)
+
+    def filled(match: re.Match[str]) -> str:
+        name, digits = plain_name(match[1]), match[2]
+        expect_known("field", [name], list(values), PATTERN_KEY)
+        try:
+            text = f"{float(values[name]):.{digits}f}" if digits else values[name]
+        except ValueError as error:
+            raise ConfigurationError(
+                f"{name} is {values[name]}, which has no decimals. Write {{{name}}}",
+                key=PATTERN_KEY,
+            ) from error
+        return re.sub(r"[^A-Za-z0-9_.-]+", "-", text.strip("'\""))
+
+    label = FIELD.sub(filled, pattern)
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.-]*", label):
+        raise ConfigurationError(
+            f"{label!r} is no label. Begin with a letter or a digit, and use only those, the "
+            "characters _.- and fields such as {rate} or {rate:.2f}",
+            key=PATTERN_KEY,
+        )
+    return label
+
+
+def shortened_paths(overrides: set[str]) -> dict[str, str]:
+    """Return a shorter form of each override whose value is a path, for use in labels.
+
+    If all paths for a key have the same folders or the same extension, that common part is removed.
+    """
+    parts: dict[str, dict[str, list[str]]] = {}
+    for word in overrides:
+        key, _, value = word.partition("=")
+        if "/" in value and not is_choice(word) and key != APPLY_KEY:
+            parts.setdefault(key, {})[word] = re.split(r"/|\.(?=[a-z])", value.strip("'\""))
+    short = {}
+    for key, paths in parts.items():
+        shared = set.intersection(*map(set, paths.values()))
+        for word, path in paths.items():
+            short[word] = f"{key}={'-'.join([p for p in path if p not in shared] or path[-2:])}"
+    return short
+
+
+def label_of(override: str, change_section: str | None = None) -> str:
+    """Return a label for an override: a config group option's name, or a key with its value.
+
+    >>> label_of("policy=strict"), label_of("policy.limit=0.2"), label_of("walk.drift=-1")
+    ('strict', 'limit-0.2', 'drift--1')
+    >>> label_of("policy@later.policy=lax", "later"), label_of("later.policy.limit=0.2", "later")
+    ('then-lax', 'then-limit-0.2')
+    """
+    key, _, value = override.lstrip("+~").partition("=")
+    if isinstance(override, Given) and isinstance(override.value, float):
+        value = repr(float(f"{override.value:.12g}"))  # linspace gives 0.30000000000000004
+    clean = re.sub(r"[^A-Za-z0-9_.-]+", "-", value).strip("-")
+    group, _, package = key.partition("@")
+    if re.match(r"[\['\" ]*-([\d.]|inf)", value):  # a label cannot begin with a hyphen
+        clean = f"-{clean}" if "." in group else f"minus-{clean}"
+    if key == APPLY_KEY and ":" in value:
+        return f"then-{as_name(clean.rpartition('-')[2])}"
+    section, _, below = (package or group).partition(".")
+    is_later = section == change_section and below not in ("", "step")
+    if is_later and clean.startswith("kind-"):  # a section given as a mapping
+        return f"then-{clean.removeprefix('kind-')}"
+    name = clean if "." not in group else f"{as_name(group.rsplit('.', 1)[-1])}-{clean}"
+    return f"then-{name}" if is_later else name
+
+
+def setting_of(override: str, settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the key that an override sets, with its value among the settings of a point.
+
+    The result is empty if the key holds no single value there, as for a section.
+
+    >>> setting_of("policy@later.policy=lax", {"later": {"policy": {"kind": "lax"}}})
+    {'later.policy': 'lax'}
+    """
+    key = _key_in_settings(override)
+    section = key.partition(".")[0]
+    values = flatten({section: settings.get(section, {})})
+    stored_key = section if key == "parameters.kind" else key
+    return {key: values[stored_key]} if stored_key in values else {}
+
+
+def _key_in_settings(override: str) -> str:
+    if isinstance(override, Given):
+        return override.key
+    key = ".".join(names_in(override.lstrip("~")))
+    group, _, package = key.partition("@")
+    return package if package and "." not in group else key
+
+
+def coordinates_of(
+    override: str, word: str, settings: Mapping[str, Any], *, is_shortened: bool
+) -> Coordinates:
+    """Return what a swept override adds to the coordinates of a point.
+
+    Its word in the label usually spells out its value. Otherwise, the word is a name: that of a
+    policy's function, of a file, or of a group's option that is not called like its `kind`.
+
+    Args:
+        override: The swept override.
+        word: Its word in the label.
+        settings: The complete settings of the point.
+        is_shortened: Whether the word has only a part of the value, see `shortened_paths`.
+    """
+    key = _key_in_settings(override)
+    setting = setting_of(override, settings)
+    is_option = "." not in override.partition("=")[0].partition("@")[0]
+    is_spelled = word == str(setting.get(key)) if is_option else key != APPLY_KEY
+    if setting and is_spelled and not is_shortened:
+        return Coordinates(swept=setting, spelled=(key,), choices=(key,) if is_option else ())
+    swept = setting if setting and not is_option else {key: override.partition("=")[2]}
+    implied = (key,) if setting and mentions(word, key, setting[key]) else ()
+    return Coordinates(name=word, swept=swept, implied=implied)

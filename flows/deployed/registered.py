@@ -1,0 +1,437 @@
+"""The models that are registered in `conf/model`, and the values that a form may set for them.
+
+A form is trusted less than the command line. A user of the command line can run any program anyway.
+But a form can be filled in by anyone who may start a flow run, and its values are used with the
+rights of Prefect's worker, on that worker's host. A free choice of program or path would let that
+person execute code or read files there (see SECURITY.md).
+
+Values from a form are therefore treated as data: they cannot choose a program, and can choose only
+files that the project declares. `Registration.check` tests one value, and `refuse_untrusted` tests
+a whole configuration. The flows in `flows/deployed/` call both, and `model_form.py` and
+`study_form.py` there offer only fields that fit these rules.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import docstring_parser
+
+from quorumlab.flows.assembly.offered_intervention import without_offer
+from quorumlab.flows.assembly.values import read_values
+from quorumlab.flows.config.compose.merge import initialized
+from quorumlab.flows.config.files.choices import own_studies, registered_models
+from quorumlab.flows.config.files.project_files import leaves
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.capabilities import Preparation
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
+from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
+from quorumlab.sim_core.model_process.calling.intervention import assignments
+from quorumlab.sim_core.model_process.protocol import APPLY
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
+from quorumlab.sim_core.settings import ExperimentConfig
+from quorumlab.sim_core.settings.calibrate import CalibrateConfig
+from quorumlab.sim_core.settings.experiment import validated
+from quorumlab.sim_core.settings.uncertainty import UncertaintyConfig
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.log import BothLoggers
+from quorumlab.sim_core.text.messages import expect_known, shown
+from quorumlab.sim_core.user_models.parameters.signatures import names_of, paths
+from quorumlab.sim_core.user_models.process.pool import loaded_model_of
+from quorumlab.sim_core.user_models.settings.external import ExternalSettings
+from quorumlab.sim_core.user_models.settings.intervention import SECTION, STEP
+from quorumlab.sim_core.versions.store import version_of
+
+LOG = BothLoggers("quorumlab.experiment")
+WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
+"""If a parameter has no list of choices, a string from a form must match this pattern."""
+FROM_FORMS = {
+    "parameters",
+    "intervention",
+    "simulation",
+    "checkpoints",
+    "resources",
+    "code",
+    "frozen",
+    "stamp",
+    "extendable",
+    "seeding",
+    "seed_is_given",
+    "binding",
+    "workspace",
+}
+"""The model settings that a form may set.
+
+The other settings refer to code or files. The version, the binding and the workspace are checked
+separately.
+"""
+OF_VALUES = ("parameters", SECTION)
+"""The sections whose keys are defined by the user's model."""
+CLASSES = "classes"
+"""The section that names code. A form can choose only what `choices.classes.NAME` lists."""
+TABLES = "uncertainty.table"
+"""The key under `choices` that lists which tables of draws a form offers."""
+STEP_HELP = (
+    "The first step with the change. The intervention is made only if you change one of its "
+    "fields, or give one a list."
+)
+FOR_READERS = {"guessed", "trial", "source", "doubts", "warnings", "if_untried", "max_steps"}
+"""The parts of a binding that are only informative, or do not affect the results of runs."""
+
+
+@dataclass(frozen=True)
+class Registration:
+    """A model as the project's files describe it."""
+
+    config: ExperimentConfig
+    parameters: Mapping[str, Any]
+    """All parameters of the model, with their defaults."""
+    choices: Mapping[str, Sequence[Any]]
+    """The values that a form offers for a parameter."""
+    needed: Sequence[str]
+    """The parameters that have no value yet."""
+    types: Mapping[str, str]
+    """The names of the simple types in the parameters' annotations."""
+    in_templates: Container[str] = ()
+    """The parameters whose values are inserted into a template file, which may be source code."""
+    tables: Sequence[str] = ()
+    """The tables of draws that a form offers."""
+    descriptions: Mapping[str, str] = field(default_factory=dict)
+    """The descriptions of the parameters, from the model's docstrings."""
+
+    prefix: str = "parameters."
+    """The prefix that turns a parameter's name into its key."""
+
+    def of_intervention(self) -> Registration:
+        """Return a registration whose parameters are the keys of the declared intervention.
+
+        This lets a form treat parameters and interventions in the same way. A form cannot add a key
+        to the intervention, because an attribute of the model may hold a path or a command.
+        """
+        section: dict[str, Any] = {}
+        if isinstance(self.config, ExternalSettings):
+            section = self.config.intervention
+        prefix = f"{SECTION}."
+        choices = {
+            k.removeprefix(prefix): v for k, v in self.choices.items() if k.startswith(prefix)
+        }
+        types = {name: "float" for name, value in leaves(dict(section)) if type(value) is int}
+        descriptions = {STEP: STEP_HELP}
+        return Registration(
+            self.config,
+            section,
+            choices,
+            needed=(),
+            types=types | {STEP: "int"},
+            in_templates=(APPLY,),  # its value refers to code
+            descriptions=descriptions,
+            prefix=prefix,
+        )
+
+    def check_key(self, key: str, value: Any) -> None:
+        """Check the value that a form gives to a key of `parameters`, `intervention` or `classes`.
+
+        Raises:
+            ConfigurationError: `check` rejects the value, or the intervention in the model's file
+                does not declare that name.
+        """
+        section, _, name = key.partition(".")
+        if section == CLASSES:
+            if value not in self.choices.get(key, ()):
+                raise not_offered(key, value)
+            return
+        if section != SECTION:
+            self.check(name, value)
+            return
+        intervention = self.of_intervention()
+        for path, _ in assignments({name: value}):
+            if part_at(intervention.parameters, path) is ABSENT:
+                raise ConfigurationError(
+                    "a form cannot set this. To allow it, give it a value in the model's file in conf/model",
+                    key=f"{SECTION}.{path}",
+                )
+        intervention.check(name, value)
+
+    def check(self, name: str, value: Any) -> None:
+        """Check the value that a form gives to a parameter.
+
+        Raises:
+            ConfigurationError: the value is not among the parameter's choices, or may name a file.
+        """
+        defaults = dict(leaves(dict(self.parameters)))
+        if value in self.choices.get(name, ()):
+            return
+        for key, part in leaves(value, name):
+            if part in (defaults.get(key), *self.choices.get(key, ())):
+                continue
+            is_code = key.partition(".")[0] in self.in_templates
+            is_forbidden_text = isinstance(part, str) and (is_code or not is_word(part))
+            if (
+                is_forbidden_text
+                or is_path(defaults.get(key))
+                or key in self.choices
+                or name in self.choices
+            ):
+                raise not_offered(f"{self.prefix}{key}", part)
+
+
+def not_offered(key: str, value: Any) -> ConfigurationError:
+    """Return the error for a value that a form may set only if `choices` lists it."""
+    return ConfigurationError(
+        f"{key}={shown(value)}: a form cannot choose this value. To allow it, list "
+        f"it under choices.{key.removeprefix('parameters.')} in the model's file in conf/model",
+        subjects=(key,),
+    )
+
+
+def is_word(text: str) -> bool:
+    """Return whether a form may pass this string to a parameter that has no list of choices."""
+    return bool(re.fullmatch(WORD, text)) and not is_path(text)
+
+
+def is_path(value: object) -> bool:
+    """Return whether a value looks like a file name, or is the name of a file in the project."""
+    if not isinstance(value, str) or not value:
+        return False
+    if re.search(r"[/\\]|\.[A-Za-z]\w*$", value):
+        return True
+    return bool(re.fullmatch(WORD, value)) and (project_folder() / value).exists()
+
+
+def registration(overrides: Sequence[str], *, is_study: bool = False) -> Registration:
+    """Return the registration of the model selected by the overrides, as in `model=fishery`.
+
+    The model is imported for this purpose, in a separate process. Calls within one `planning_cache`
+    share that import.
+
+    Args:
+        overrides: The overrides that select the model.
+        is_study: Whether they select a point of a study. A study may have another program or fewer
+            steps than the model's file, so that file's `choices` and intervention need not fit.
+
+    Raises:
+        ConfigurationError: the model's file or program cannot be used.
+    """
+    facts: dict[str, Any] = current_planning_cache().once("facts of registrations", dict)
+    with (
+        initialized(overrides, "config") as (checked, folders),
+        planning_cache(folders.get("workspace"), facts=facts),
+    ):
+        values, _ = read_values("config", checked)
+        choices = values.pop("choices", None) or {}
+        complete = Preparation.of(load_model(values["model"])).complete
+        if is_study:
+            values = without_offer(values, "config", checked, complete)
+        values = complete(values)
+        parameters = values.get("parameters", {})
+        if not isinstance(choices, dict) or not all(
+            v and isinstance(v, list) for v in choices.values()
+        ):
+            raise ConfigurationError(
+                "expected parameters with lists of values, such as `data: [a.csv, b.csv]`",
+                key="choices",
+            )
+        tables = [str(name) for name in choices.pop(TABLES, ())]
+        config = experiment_config(values)
+        signature: dict[str, Any] = {}
+        docstrings: list[str] = []
+        if isinstance(config, ExternalSettings):
+            signature = loaded_model_of(config).signature(config)
+            of_model = loaded_model_of(config).description.get("docstrings", [])
+            docstrings = [*of_model, *signature.get("docstrings", ())]
+        if not is_study:
+            _expect_known_choices(choices, values, signature)
+    needed = [name for name in signature.get("needed", []) if parameters.get(name, "") is None]
+    needed = [name for name in needed if name not in values.get(CLASSES, {})]
+    choices = signature.get("choices", {}) | choices
+    return Registration(
+        config,
+        parameters,
+        choices,
+        needed,
+        signature.get("types", {}),
+        signature.get("in_templates", ()),
+        tables,
+        dict(_descriptions(signature, docstrings)),
+    )
+
+
+def _expect_known_choices(
+    choices: Iterable[str], values: Mapping[str, Any], signature: dict[str, Any]
+) -> None:
+    parameters = values.get("parameters", {})
+    names = [*parameters, *names_of(signature)]
+    known = [*names, *dict(leaves(parameters)), *(f"{CLASSES}.{name}" for name in names)]
+    known += [path for path, _ in paths(signature, parameters)]
+    if values.get("program") and SECTION in values:
+        known += dict(leaves(values[SECTION], SECTION))
+    if signature.get("takes_any"):
+        choices = [key for key in choices if key.startswith(f"{SECTION}.")]
+    expect_known("parameter", choices, list(dict.fromkeys(known)), "choices")
+
+
+def _descriptions(
+    signature: Mapping[str, Any], docstrings: Sequence[str], prefix: str = ""
+) -> Iterator[tuple[str, str]]:
+    """Yield dotted names with their descriptions, from Google, NumPy or Sphinx docstrings."""
+    for text in docstrings:
+        with suppress(docstring_parser.ParseError):  # a docstring may have any format
+            for parameter in docstring_parser.parse(text).params:
+                for name in parameter.arg_name.split(",") if parameter.description else ():
+                    yield prefix + name.strip(), " ".join(str(parameter.description).split())
+    for name, inner in signature.get("objects", {}).items():
+        yield from _descriptions(inner, inner.get("docstrings", ()), f"{prefix}{name}.")
+
+
+def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:
+    """Check that the program of an experiment, if there is one, is named by a model's file or a study.
+
+    Raises:
+        ConfigurationError: neither `conf/model` nor `conf/study` names the program.
+    """
+    studies = [f"+study={name}" for name in own_studies()]
+    _expect_chosen_by([*_model_choices(), *studies], config, points)
+
+
+def _expect_chosen_by(
+    choices: Sequence[str], config: ExperimentConfig, points: Iterable[Point]
+) -> None:
+    """Check that each program of an experiment is selected by one of these overrides."""
+    if forbidden := {"program", "python", "code"} & config.optimise.factors.keys():
+        raise ConfigurationError(
+            f"{min(forbidden)} is chosen on the command line only", key="optimise.factors"
+        )
+    for program in set(map(_program, _settings(config, points))) - {(None, None)}:
+        if not any(_choosing(program, choices)):
+            raise ConfigurationError(
+                f"program={shown(program[0])} is not registered in conf/model: only the command line can "
+                "run it",
+                subjects=("program",),
+            )
+
+
+def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
+    """If a configuration from a form runs a user's model, check that the form set only data.
+
+    Raises:
+        ConfigurationError: the configuration names a program, class or file that the project does
+            not declare.
+    """
+    for name in config.figure_functions:
+        raise ConfigurationError(
+            "a form cannot name a function. Put the figure into a study", key=f"figures.{name}"
+        )
+    choices = _model_choices()  # a form may set values only for a model that has a form
+    _expect_chosen_by(choices, config, points)
+    all_settings = _settings(config, points)
+    for program in set(map(_program, all_settings)) - {(None, None)}:
+        models = [
+            registration([choice, f"workspace={config.workspace}"])
+            for choice in _choosing(program, choices)
+        ]
+        with planning_cache(config.workspace):
+            for settings in (
+                candidate for candidate in all_settings if _program(candidate) == program
+            ):
+                objections = [_objection(settings, model) for model in models]
+                if all(objections):
+                    raise ConfigurationError(objections[0])
+
+
+def _is_same_version(settings: dict[str, Any], registered: dict[str, Any]) -> bool:
+    """Return whether the settings have the same code and files as the registered model.
+
+    Equal code hashes alone do not prove this.
+    """
+    given, current = (
+        version_of(Path(registered["workspace"]), values) for values in (settings, registered)
+    )
+    has_other_files = (
+        given is not None and current is not None and given.meanings != current.meanings
+    )
+    return bool(settings["code"] == registered["code"]) and not has_other_files
+
+
+def _objection(settings: dict[str, Any], model: Registration) -> str | None:
+    """Return why a form may not give these settings to a model; None if it may."""
+    registered = model.config.model_dump(mode="json")
+    search = settings["optimise"]
+    fixed = [key for key in model.config.settings.model_fields if key not in FROM_FORMS]
+    if different := [
+        key for key in (*fixed, "requirements") if settings.get(key) != registered.get(key)
+    ]:
+        return (
+            f"{different[0]}: a form cannot change this. Set it in the model's file in conf/model"
+        )
+    if settings.get("frozen") and not _is_same_version(settings, registered):
+        return (
+            "frozen: a form can run only the current version of a model. "
+            "Copy the value from quorumlab run --cfg job"
+        )
+    given = [(f"{at}.{k}", v) for at in OF_VALUES for k, v in settings.get(at, {}).items()]
+    for key, factor in (search["factors"] or {}).items():
+        section, _, name = key.partition(".")
+        if section not in OF_VALUES or not name or search["choices"]:
+            return f"optimise.factors: {shown(key)} is chosen on the command line only"
+        given += [(key, value) for _, value in leaves(factor) if isinstance(value, str)]
+    uncertain = validated(UncertaintyConfig, settings["uncertainty"])
+    priors = validated(CalibrateConfig, settings["calibrate"]).factors
+    for key, factor in (uncertain.factors | uncertain.columns() | priors).items():
+        section, _, name = key.partition(".")
+        if section not in OF_VALUES or not name:
+            return f"{'calibrate' if key in priors else 'uncertainty'}: {shown(key)} is drawn on the command line only"
+        given += [(key, value) for value in (factor if isinstance(factor, list) else [0.5])]
+    try:
+        for key, value in given:
+            model.check_key(key, value)
+    except ConfigurationError as error:
+        return str(error)
+    if not _has_own_binding(settings):
+        return "binding: a form cannot change this. Copy the value from quorumlab run --cfg job"
+    return None
+
+
+def _has_own_binding(settings: dict[str, Any]) -> bool:
+    """Return whether the binding in the settings is the one that quorumlab would detect itself.
+
+    Also return True if the settings have no binding.
+    """
+    if not settings.get("binding"):
+        return True
+    expected = Preparation.of(load_model(settings["model"])).complete(settings)["binding"]
+    return all(
+        settings["binding"].get(key) == expected[key] for key in expected.keys() - FOR_READERS
+    )
+
+
+def _settings(config: ExperimentConfig, points: Iterable[Point]) -> list[dict[str, Any]]:
+    configs = (config, *(config.with_settings(point.settings) for point in points))
+    return [point_config.model_dump(mode="json") for point_config in configs]
+
+
+def _program(settings: Mapping[str, Any]) -> tuple[str | None, str | None]:
+    return settings.get("program"), settings.get("python")
+
+
+def _model_choices() -> list[str]:
+    return [f"model={name}" for name in registered_models()]
+
+
+def _choosing(program: tuple[str | None, str | None], choices: Iterable[str]) -> Iterator[str]:
+    """Yield those of the overrides that select a program and its interpreter."""
+    for choice in choices:
+        try:
+            with initialized([choice], "config") as (checked, _):
+                values, _ = read_values("config", checked)
+        except ConfigurationError as error:
+            # An error in one file must not keep the other files from being checked.
+            LOG.warning("%s", error)
+            continue
+        if _program(values) == program:
+            yield choice
