@@ -9,7 +9,7 @@ from pathlib import Path
 import pandas as pd
 from sqlalchemy import event, func, select
 
-from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.built_in.adapter.model import NETWORK
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.database.engine import open_for_reading
@@ -90,9 +90,9 @@ def runs_by_factors(ledger: Ledger, name: str) -> pd.DataFrame:
     """Return the runs of an experiment for a reader, with a column for each factor."""
     runs = run_table(ledger, name).loc[:, :"error"]
     runs["run"] = runs["run"].str[:12]
-    words = PointWords.of(collect_results(ledger, name, with_series=False).records)
-    places = runs["point"].map(words.places)
-    for column, factor in enumerate(words.factors, 1):
+    names = Names.of(collect_results(ledger, name, with_series=False).records)
+    places = runs["point"].map(names.places)
+    for column, factor in enumerate(names.factors, 1):
         values = factor.values if factor.is_number else list(map(factor.text, factor.values))
         heading = f"{factor.name} (factor)" if factor.name in runs else factor.name
         runs.insert(column, heading, [values[place] for place in places])

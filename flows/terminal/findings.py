@@ -103,7 +103,7 @@ def show_findings(
                 "",
                 at_a_glance(glance, console, min(MOST_LINES, max(FEWEST_LINES, table_lines - 2))),
             ]
-        for table in found.overview[1:] if glance else found.overview:
+        for table in found.overview()[1 if glance else 0 :]:
             tables += _render_table(table, console, room and table_lines - _height(tables, console))
         if tables and below:
             tables.append("")

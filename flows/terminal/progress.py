@@ -44,6 +44,7 @@ from quorumlab.flows.terminal.findings import (
 )
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.runs.plan import Plan
@@ -325,7 +326,8 @@ class Terminal(ProgressListener):
         If there are more than `MAX_CHANGES` changes, the table is omitted, and the user is shown a
         command that lists the changes.
         """
-        is_few = bool(found.tables) and len(found.tables[0].rows) <= MAX_CHANGES
+        tables = found.tables(PLAIN)
+        is_few = bool(tables) and len(tables[0].rows) <= MAX_CHANGES
         notes = list(found.answer.notes)
         notes += [
             f"{s.text} {command_in_shell(session, *s.command)}"
@@ -333,7 +335,7 @@ class Terminal(ProgressListener):
             if not is_few
         ]
         answer = replace(found.answer, notes=tuple(notes))
-        self._changes = Findings(answer, tables=found.tables if is_few else ())
+        self._changes = Findings(answer, tables=found.tables) if is_few else Findings(answer)
 
     def compared(self, outcome: Outcome) -> None:
         """Print the results, the answer and the warnings."""

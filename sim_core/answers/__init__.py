@@ -23,7 +23,7 @@ The builders
   tables the study's titles, and `title_checks` finds the titles that name nothing.
 - `of_changes`: the effects of an edit. `of_inputs`: which inputs matter.
 - `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
-  `terms` marks the names in a table, so that the report and the paper can show the study's titles.
+  `names` words factors, values, points and results, with or without the study's titles.
 - `figures` computes the tables of figures, and `charts` draws them and the other charts.
 - `prose` has the parts of the text on methods for a paper.
 

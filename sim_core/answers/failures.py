@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.text.causes import cause_of, last_printed_error
 from quorumlab.sim_core.text.formatting import some
@@ -28,40 +28,40 @@ def failures_of(records: Sequence[RunRecord], *, in_full: bool = False) -> list[
             by_cause.setdefault((run.state, cause_of(run.error)), []).append(run)
     if not by_cause:
         return []
-    words = PointWords.of(records)
+    names = Names.of(records)
     groups = sorted(by_cause.values(), key=len, reverse=True)
     max_causes = MAX_CAUSES_IN_FULL if in_full else MAX_CAUSES
-    sentences = [_sentence(runs, words, in_full=in_full) for runs in groups[:max_causes]]
+    sentences = [_sentence(runs, names, in_full=in_full) for runs in groups[:max_causes]]
     if n_others := sum(map(len, groups[max_causes:])):
         sentences.append(f"other errors in {counted(n_others, 'run')}")
     return sentences
 
 
-def _sentence(runs: Sequence[RunRecord], words: PointWords, *, in_full: bool) -> str:
+def _sentence(runs: Sequence[RunRecord], names: Names, *, in_full: bool) -> str:
     first = runs[0]
     error = without_logins(first.error or "")
     reason, separator, rest = error.partition("\n")
     if not in_full:
         printed = last_printed_error(error) if "exit code" in reason else ""
         reason = shortened(f"{reason} ({printed})" if printed else reason, MAX_ERROR)
-    where = _where(list(dict.fromkeys(run.label for run in runs)), words)
+    where = _where(list(dict.fromkeys(run.label for run in runs)), names)
     text = f"{counted(len(runs), 'run')} {first.state}{where}: {reason} (run {first.run_id[:12]})"
     return text + separator + rest if in_full else text
 
 
-def _where(labels: Sequence[str], words: PointWords) -> str:
+def _where(labels: Sequence[str], names: Names) -> str:
     """Describe the given points, by their shared values if they have any."""
-    if len(words.places) == 1:
+    if len(names.places) == 1:
         return ""
     if len(labels) == 1:
-        return f" at {words.words(labels[0])}"
-    if len(labels) == len(words.places):
+        return f" at {names.words(labels[0])}"
+    if len(labels) == len(names.places):
         return " at all points"
     shared = [
         f"{factor.short_name} {factor.text(*values)}"
-        for factor in words.factors
-        if len(values := {factor.values[words.places[label]] for label in labels}) == 1
+        for factor in names.factors
+        if len(values := {factor.values[names.places[label]] for label in labels}) == 1
     ]
     if shared:
         return f" at {len(labels):,} points with {', '.join(shared)}"
-    return f" at {words.in_text(some(labels))}"
+    return f" at {names.in_text(some(labels))}"

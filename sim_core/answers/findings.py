@@ -14,9 +14,10 @@ can also give short forms:
     `charts`    `glance`, a table for outputs without pictures
     `answer`    `shapes`, a table for most statements on a sweep
 
-`charts` and `views` are functions, because importing Altair takes most of a second, and charts of
-curves read every step of their runs. A command that only prints the answer pays for neither. A chart is
-a Vega-Lite specification, since a format of our own would only repeat Vega-Lite.
+`tables` is a function of `Names`, because the terminal shows the names from the code, and the report
+the study's titles. `charts` and `views` are functions, because importing Altair takes most of a second,
+and charts of curves read every step of their runs. A command that only prints the answer pays for neither.
+A chart is a Vega-Lite specification, since a format of our own would only repeat Vega-Lite.
 
 To show something new, put it into one of these fields in the method. Do not teach an output to
 recognise the method.
@@ -28,6 +29,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.sections import Section
@@ -44,6 +46,8 @@ if TYPE_CHECKING:  # it is slow to import
 
 Charts = Callable[[StepsOf], Iterable[Section]]
 """Makes charts when an output needs them, given a reader of the runs' steps."""
+Tables = Callable[[Names], Sequence[ReportTable]]
+"""Makes tables with the names that an output wants."""
 
 
 class NextStep(NamedTuple):
@@ -54,7 +58,7 @@ class NextStep(NamedTuple):
     """The arguments of a `quorumlab` command that follows the text."""
 
 
-def _no_charts(_: StepsOf) -> Iterable[Section]:
+def _nothing(_: object) -> tuple[()]:
     return ()
 
 
@@ -64,9 +68,9 @@ class Findings:
 
     answer: Answer
     warnings: Sequence[Doubt] = ()
-    tables: Sequence[ReportTable] = ()
-    """All tables in full, for the report and for a paper."""
-    charts: Charts = _no_charts
+    tables: Tables = _nothing
+    """Makes all tables in full, for the report and for a paper."""
+    charts: Charts = _nothing
     """Makes the charts. The first chart shows the answer."""
     methods: Sequence[Sentence] = ()
     """Sentences for the methods section of a paper."""
@@ -87,7 +91,7 @@ class Findings:
     """More fields of each point in summary.json, by label."""
     short_answer: Sequence[Statement] = ()
     """See `headline`."""
-    short_tables: Sequence[ReportTable] | None = None
+    short_tables: Tables | None = None
     """See `overview`."""
     footnotes: Sequence[str] = ()
     """Notes that stand below the full tables."""
@@ -127,7 +131,6 @@ class Findings:
         )
         return first, next(opposing, rest[0])
 
-    @property
-    def overview(self) -> Sequence[ReportTable]:
-        """The tables for outputs with little room: by default, the first one."""
-        return self.tables[:1] if self.short_tables is None else self.short_tables
+    def overview(self, names: Names = PLAIN) -> Sequence[ReportTable]:
+        """Return the tables for outputs with little room: by default, the first one."""
+        return self.tables(names)[:1] if self.short_tables is None else self.short_tables(names)

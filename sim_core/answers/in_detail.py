@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from quorumlab.sim_core.answers.comparisons.tables import explanations
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.of_points import comparisons_of, percentile_tables, ranking_table
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.inference.findings import Report
@@ -29,19 +30,22 @@ def in_detail(found: Findings) -> Findings:
     if len(gaps) > MAX_GAPS:
         gaps[MAX_GAPS:] = [f"{len(gaps) - MAX_GAPS} more, see --json"]
     notes = (*found.answer.notes, *legend, *found.footnotes, *(f"left out: {gap}" for gap in gaps))
-    overview = [*percentile_tables(report), *tables]
+    overview = [*percentile_tables(report, PLAIN), *tables]
     return replace(
-        found, answer=replace(found.answer, notes=notes), short_tables=overview, glance=None
+        found,
+        answer=replace(found.answer, notes=notes),
+        short_tables=lambda _: overview,
+        glance=None,
     )
 
 
 def _of_verdicts(report: Report) -> tuple[list[ReportTable], Sequence[str]]:
     rest = report.beside_rankings
     if rest.comparisons and (rest is report or not report.rankings):
-        return list(map(_with_size_in_title, comparisons_of(report))), explanations(report)
+        return list(map(_with_size_in_title, comparisons_of(report, PLAIN))), explanations(report)
     if len(report.rankings) == 1 and not rest.comparisons:
         level = percent(1 - report.alpha)
-        table = ranking_table(report.rankings[0], MAX_RANKS)
+        table = ranking_table(report.rankings[0], PLAIN, MAX_RANKS)
         kind = f"{level} range" if report.uncertainty else f"unadjusted {level} interval"
         return [table], [f"difference: from the first, with its {kind}.", FOR_VERDICTS]
     if report.rankings:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.of_points import FEW_ROWS, MARKS
-from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
-from quorumlab.sim_core.answers.terms import point_term, result_term
 from quorumlab.sim_core.inference.changes.regression import (
     OTHER_UNITS,
     Regression,
@@ -110,10 +110,10 @@ def findings_of_changes(
     notes = (legend,) if moved else ()
     answer = Answer(heading, (*statements, *map(Statement, gaps)), notes, legend)
     return Findings(
-        PointWords.of(after).in_answer(answer),
+        Names.of(after).in_answer(answer),
         analyses={LEADING: by_metric[ranked[0]]} if ranked else {},
-        tables=[_table(moved, MAX_ROWS)] if moved else [],
-        short_tables=[_table(moved, FEW_ROWS)] if moved else [],
+        tables=partial(_tables, moved, MAX_ROWS),
+        short_tables=partial(_tables, moved, FEW_ROWS),
         glance=_map(layout, found, ranked[0]) if layout and _is_plane(layout) else None,
     )
 
@@ -329,7 +329,7 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
     gone = dict.fromkeys(run.label for run in before if run.label not in kept)
     alone = {
         "new points": [run.label for run in after if run.label not in regression.partners],
-        "points that are gone": list(map(PointWords.of(before).in_text, gone)),
+        "points that are gone": list(map(Names.of(before).in_text, gone)),
         "new metrics": sorted(new_metrics - old_metrics) if old_metrics else [],
         "metrics that are gone": sorted(old_metrics - new_metrics) if new_metrics else [],
     }
@@ -340,19 +340,20 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
         yield "; ".join(parts)
 
 
-def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
+def _tables(moved: Sequence[Comparison], n_rows: int, names: Names) -> list[ReportTable]:
     worse = {comparison.metric for comparison in moved if is_worse(comparison)}
     rows = [
         Row(
-            point_term(comparison.point),
+            names.point(comparison.point),
             [
-                result_term(comparison.metric),
+                names.result(comparison.metric),
                 *_means(comparison),
                 comparison.amount,
                 _evidence(comparison),
                 _word(comparison, has_larger_loss=comparison.metric in worse),
             ],
             MARKS[comparison.verdict][1] if comparison.is_finding else "",
+            point=comparison.point,
         )
         for comparison in most_significant(moved, n_rows)
     ]
@@ -360,7 +361,7 @@ def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
     note = ""
     if len(moved) > n_rows:
         note = f"the {n_rows} most significant of {len(moved):,}; use --csv or --json for all"
-    return ReportTable("Changes", heads, rows, note, optional=("before", "p"))
+    return [ReportTable("Changes", heads, rows, note, optional=("before", "p"))] if rows else []
 
 
 def _word(comparison: Comparison, *, has_larger_loss: bool) -> str:

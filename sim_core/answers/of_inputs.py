@@ -28,8 +28,8 @@ def findings_of_inputs(report: Report) -> Findings:
         answer = Answer("Which factor matters?", (*swings, *map(stated, on_inputs(report))), ())
     return Findings(
         answer,
-        tables=tables,
-        short_tables=tables,
+        tables=lambda _: tables,
+        short_tables=lambda _: tables,
         documents={SENSITIVITY: {key: document[key] for key in ("tornados", "uncertainty")}},
     )
 

@@ -24,21 +24,16 @@ from quorumlab.sim_core.answers.comparisons.tables import (
     size_of,
 )
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import (
     are_numbered,
     means_of,
     settings_in_words,
 )
-from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.sweeps.shapes_table import shapes_table
 from quorumlab.sim_core.answers.sweeps.tables import effects_table, glance_at
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
-from quorumlab.sim_core.answers.terms import (
-    phrase,
-    point_term,
-    result_term,
-)
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.comparison import most_significant
@@ -150,23 +145,23 @@ def findings_of_points(
     """
     points = point_results(labels, records, intervals)
     answer = NOT_COMPARED
-    tables = [means_of(points, meanings_of(records))]
-    overview = tables[:1]
+    meanings = meanings_of(records)
     sweep = report.sweep if report else None
     glance = None
     if report is not None:
         answer = _with_settings(answer_of(report, MAX_STATEMENTS), points)
-        tables += map(ranking_table, report.rankings)
-        answer = replace(answer, notes=(*answer.notes, *meanings_of(records).notes))
-        answer = PointWords(points).in_answer(answer)
-        tables += [*comparisons_of(report), *further_tables(report)]
-        overview += percentile_tables(report)
+        answer = replace(answer, notes=(*answer.notes, *meanings.notes))
+        answer = Names(points).in_answer(answer)
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
         glance = glance_at(sweep, {point.label: point.intervals for point in points})
-    if report and sweep and (report.is_sweep or len(sweep.layout.factors) > 1):
-        tables[1:1] = [table for table in [effects_table(sweep)] if table.rows]
     layout = sweep.layout if sweep else layout_of(points)
     layout = layout or Layout(tuple(labels), tuple(factors_of(points)), False, True)
+
+    def tables(names: Names) -> list[ReportTable]:
+        return [means_of(points, meanings, names), *(_tables_of(report, names) if report else ())]
+
+    def overview(names: Names) -> list[ReportTable]:
+        return [means_of(points, meanings, names), *percentile_tables(report, names)]
 
     @cache
     def views() -> Views:
@@ -216,35 +211,47 @@ def _with_settings(answer: Answer, points: Sequence[PointResult]) -> Answer:
     return replace(answer, statements=tuple(map(explained, answer.statements)))
 
 
-def ranking_table(ranking: Ranking, n_rows: int = MAX_ROWS) -> ReportTable:
+def _tables_of(report: Report, names: Names) -> Iterator[ReportTable]:
+    """Yield the tables that follow the means."""
+    sweep = report.sweep
+    if sweep and (report.is_sweep or len(sweep.layout.factors) > 1):
+        yield from (table for table in [effects_table(sweep, names)] if table.rows)
+    yield from (ranking_table(ranking, names) for ranking in report.rankings)
+    yield from comparisons_of(report, names)
+    yield from percentile_tables(report, names)
+    yield from _tradeoff_tables(report, names)
+
+
+def ranking_table(ranking: Ranking, names: Names, n_rows: int = MAX_ROWS) -> ReportTable:
     """Return the table of a ranking."""
     rows = [
-        Row(point_term(label), cells, "good" if standing.can_be_best else "")
+        Row(names.point(label), cells, "good" if standing.can_be_best else "", point=label)
         for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
     ]
     truncation_note = f"the best {n_rows} of {len(rows):,} points; use --json for all"
-    title = phrase("Ranking by {}", result_term(ranking.metric))
+    title = f"Ranking by {names.result(ranking.metric)}"
     return ReportTable(
         title, RANKING_HEADS, rows[:n_rows], truncation_note if rows[n_rows:] else ""
     )
 
 
-def comparisons_of(report: Report) -> list[ReportTable]:
+def comparisons_of(report: Report, names: Names) -> list[ReportTable]:
     """Return the comparison tables."""
     tables = []
     figures = figures_of(report)
     for part in comparison_tables(report):
         is_of_point = part.first == "metric"
-        subject = point_term(part.subject) if is_of_point else result_term(part.subject)
+        subject = names.point(part.subject) if is_of_point else names.result(part.subject)
         rows = [
             Row(
-                result_term(comparison.metric) if is_of_point else point_term(comparison.point),
+                names.result(comparison.metric) if is_of_point else names.point(comparison.point),
                 [
                     size_of(comparison),
                     *(figure(comparison) for figure in figures.values()),
                     short_verdict(comparison),
                 ],
                 MARKS[comparison.verdict][1] if comparison.is_finding else "",
+                point="" if is_of_point else comparison.point,
             )
             for comparison in most_significant(part.rows, MAX_ROWS)
         ]
@@ -253,7 +260,7 @@ def comparisons_of(report: Report) -> list[ReportTable]:
         )
         tables.append(
             ReportTable(
-                phrase("{} against {}", subject, point_term(report.baseline)),
+                f"{subject} against {names.point(report.baseline)}",
                 (part.first, "n", *figures, "verdict"),
                 rows,
                 truncation_note if len(rows) < len(part.rows) else "",
@@ -263,41 +270,41 @@ def comparisons_of(report: Report) -> list[ReportTable]:
     return tables
 
 
-def percentile_tables(report: Report) -> Iterator[ReportTable]:
+def percentile_tables(report: Report | None, names: Names) -> Iterator[ReportTable]:
     """Yield the table of percentiles across runs, if any were asked for."""
-    rows = percentile_rows(report)
+    rows = percentile_rows(report) if report else []
     if rows:
         truncation_note = (
             f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
         )
         cells = [
-            Row(result_term(metric), [point_term(label), *rest])
+            Row(names.result(metric), [names.point(label), *rest])
             for metric, label, *rest in rows[:MAX_ROWS]
         ]
         yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, truncation_note)
 
 
-def further_tables(report: Report) -> Iterator[ReportTable]:
-    """Yield the tables of percentiles, and of a trade-off with prices."""
-    yield from percentile_tables(report)
+def _tradeoff_tables(report: Report, names: Names) -> Iterator[ReportTable]:
+    """Yield the table of a trade-off, if it has prices."""
     tradeoff = report.tradeoff
     if tradeoff is not None and tradeoff.is_priced:
         cells = [
             Row(
-                point_term(option.label),
+                names.point(option.label),
                 [
                     plain(tradeoff.means(option)[0]),
                     f"{tradeoff.means(option)[1]:,.5g}",
                     "{} ({})".format(*tradeoff.price(option)).removesuffix(" ()"),
-                    phrase("dominated by {}", point_term(option.dominated_by))
+                    f"dominated by {names.point(option.dominated_by)}"
                     if option.dominated_by
                     else "on the frontier"
                     if option.is_on_frontier
                     else "best at no price",
                 ],
+                point=option.label,
             )
             for option in tradeoff.options[:MAX_ROWS]
         ]
-        metrics = list(map(result_term, tradeoff.metrics))
+        metrics = list(map(names.result, tradeoff.metrics))
         heads = ("point", *metrics, "cost per unit", "verdict")
-        yield ReportTable(phrase("{} against {}", *metrics), heads, cells)
+        yield ReportTable(" against ".join(metrics), heads, cells)

@@ -20,6 +20,10 @@ class Row(NamedTuple):
     css_class: str = ""
     values: Sequence[float] = ()
     """In a table of means over a factor: the means of the first metric, with NaN for a missing one."""
+    point: str = ""
+    """In a table with a point in its first column: the label of the row's point."""
+    n_runs: int | None = None
+    """The number of the point's runs, if the name of the row has it."""
 
 
 class ReportTable(NamedTuple):

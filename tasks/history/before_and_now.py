@@ -12,9 +12,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.of_changes import LEADING
-from quorumlab.sim_core.answers.point_words import PointWords
-from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.comparison import most_significant
 from quorumlab.sim_core.inference.factors import Factor
@@ -44,17 +43,17 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
         return Drawn()
     metric = moved[0].metric
     earlier = changes.earlier_runs(metric)
-    words = PointWords.of(changes.after)
-    factors = _factors_of_grid(words)
+    names = Names.titled(changes.after)
+    factors = _factors_of_grid(names)
     places = {
         label: {axis: factor.values[k] for axis, factor in zip(AXES, factors, strict=False)}
-        for label, k in words.places.items()
+        for label, k in names.places.items()
     }
     remark = ""
     if not factors:
         chosen = {each.point for each in most_significant(moved, MAX_POINTS)}
         labels = [label for label in earlier if label in chosen or len(earlier) <= MAX_POINTS]
-        places = {label: {WHERE: words.words(label)} for label in labels}
+        places = {label: {WHERE: names.words(label)} for label in labels}
         if len(labels) < len(earlier):
             remark = f" These are the {len(labels)} of {len(earlier):,} points with the clearest changes."
     if any(metric in metrics for metrics in changes.older.values()):
@@ -77,7 +76,7 @@ def draw_changes(changes: Changes, project: Path) -> Drawn:
         for when, own in (("before", before), ("now", now)):
             runs += [placed(r, label, when) for r in own if not paired or r.pairing in paired]
     try:
-        figure = _figure_of(metric, factors, len(places), Titles(changes.after))
+        figure = _figure_of(metric, factors, len(places), names)
         drawn = draw_tables(tables_of(figure, Source(runs)), project, "before and now", [".png"])
     except UserError as error:
         return Drawn(warnings=[f"The changes are not drawn: {error}"])
@@ -88,21 +87,21 @@ def _pairings(runs: Sequence[RunRecord]) -> set[object]:
     return {run.pairing for run in runs if run.state == State.FINISHED}
 
 
-def _factors_of_grid(words: PointWords) -> list[Factor]:
+def _factors_of_grid(names: Names) -> list[Factor]:
     """Return the factors of the axis and of the panels, or none if these cannot show all points."""
-    factors = sorted(words.swept, key=lambda f: (len(f.levels), f.is_number), reverse=True)
+    factors = sorted(names.swept, key=lambda f: (len(f.levels), f.is_number), reverse=True)
     is_small = len(factors) == 1 or (len(factors) == 2 and len(factors[1].levels) <= MAX_PANELS)
-    if not is_small or not factors[0].is_number or any(x.name for x in words.pieces.values()):
+    if not is_small or not factors[0].is_number or any(x.name for x in names.pieces.values()):
         return []
     return factors
 
 
-def _figure_of(metric: str, factors: Sequence[Factor], n_points: int, titles: Titles) -> Figure:
-    names = {
-        axis: titles.of_factor(f.name, f.short_name) for axis, f in zip(AXES, factors, strict=False)
+def _figure_of(metric: str, factors: Sequence[Factor], n_points: int, names: Names) -> Figure:
+    titles = {
+        axis: names.factor(f.name, f.short_name) for axis, f in zip(AXES, factors, strict=False)
     } or {WHERE: "point"}
-    axis, *panels = names
-    fields = {"x": axis, "color": WHEN, "facet": panels, "titles": {**names, WHEN: "experiment"}}
+    axis, *panels = titles
+    fields = {"x": axis, "color": WHEN, "facet": panels, "titles": {**titles, WHEN: "experiment"}}
     if n_points == 1:
         fields = {"x": WHEN, "titles": {WHEN: "experiment"}}
     return Figure.model_validate({"y": metric, **fields})

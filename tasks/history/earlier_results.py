@@ -115,5 +115,5 @@ def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) 
         findings = changes.findings
         command = ("compare", session.name, "--against", old)
         session.log.info("%s", "\n- ".join([findings.answer.heading, *findings.answer.texts]))
-        steps = [NextStep("each point:", command)] if findings.tables else []
+        steps = [NextStep("each point:", command)] if findings.overview() else []
         session.listener.changed(replace(findings, next_steps=steps), session)

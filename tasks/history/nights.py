@@ -21,10 +21,9 @@ from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Any
 
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.of_changes import in_brief
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
-from quorumlab.sim_core.answers.point_words import PointWords
-from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.changes.references import (
     Held,
@@ -181,7 +180,7 @@ def _verdict_fields(
         *regression.notes,
     ]
     fields |= _as_compared(ledger, changes, config, last.name)
-    words = PointWords.of(after)
+    words = Names.of(after)
     notes = [*map(words.in_text, notes), *fields.pop("notes")]
     return fields | {
         "status": Status.WORSE
@@ -212,15 +211,15 @@ def _as_compared(
     """Return the fields with what `compare --against` shows, and write its figure."""
     name = str(config.experiment.name)
     findings = changes.findings
-    words = PointWords.of(changes.after)
+    words = Names.titled(changes.after)
     answer = findings.answer.texts
     worse = changes.regression.worse
     # A result can also be worse without a test, for example if it has no value any more.
     if worse and all(s.verdict != Verdict.WORSE for s in findings.answer.statements[:1]):
         answer = list(dict.fromkeys([words.in_text(worse[0]), *answer]))
     fields: dict[str, Any] = {"answer": tuple(answer), "notes": ()}
-    for table in findings.overview:
-        shown = Titles(changes.after).with_titles(with_factor_columns(table, words))
+    for table in findings.overview(words):
+        shown = with_factor_columns(table, words)
         note = table.note and (
             f"These are the {len(table.rows)} clearest changes. "
             f"For more: quorumlab compare {name} --against {reference}"

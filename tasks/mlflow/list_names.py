@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.answers.point_words import PointWords
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.text.messages import shortened
 
@@ -34,7 +34,7 @@ def listed_names(runs: Sequence[RunRecord]) -> dict[str, str]:
     labels = {run.label for run in runs}
     if len(labels) > MAX_POINTS or len({label[:SHOWN] for label in labels}) == len(labels):
         return {}
-    words = PointWords.of(runs)
+    words = Names.of(runs)
     names = {label: words.words(label) for label, pieces in words.pieces.items() if pieces.values}
     if len({name[:SHOWN_INPUT] for name in names.values()}) < len(names):
         for label, name in names.items():

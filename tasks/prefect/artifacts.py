@@ -10,10 +10,9 @@ from pathlib import Path
 
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
-from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.results.records.record import RunRecord
@@ -136,16 +135,18 @@ def _tables(findings: Findings, records: Sequence[RunRecord]) -> Iterator[str]:
 
     A sweep is answered by its factors, so it gets no verdicts against a corner of its grid.
     """
-    words = PointWords.of(records)
-    tables = [with_factor_columns(table, words) for table in findings.overview]
+    names = Names.titled(records)
+    tables = [with_factor_columns(table, names) for table in findings.overview(names)]
     comparison = findings.comparison
     if comparison is not None and comparison.comparisons and not comparison.is_sweep:
         rows = verdict_rows(comparison)
         heads = ["point", *(head for head in rows[0] if head not in ("point", *TOO_WIDE))]
-        cells = [Row(row["point"], [row[head] for head in heads[1:]]) for row in rows]
-        title = f"Points compared with {words.words(comparison.baseline)}"
-        tables.append(with_factor_columns(ReportTable(title, heads, cells), words))
-    for table in map(Titles(records).with_titles, tables):
+        cells = [
+            Row(row["point"], [row[head] for head in heads[1:]], point=row["point"]) for row in rows
+        ]
+        title = f"Points compared with {names.words(comparison.baseline)}"
+        tables.append(with_factor_columns(ReportTable(title, heads, cells), names))
+    for table in tables:
         shown = table.turned() if table.columns_are and len(table.rows) <= MAX_COLUMNS else table
         yield f"### {for_markdown(table.title)}"
         yield markdown_table(shown.heads, ([row.name, *row.cells] for row in shown.rows[:MAX_ROWS]))
@@ -190,7 +191,7 @@ def _caption(outcome: Outcome, picture: Path | None) -> str:
 
 def _for_programs(findings: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:
     """Yield the key, the title and the rows of each table, in Markdown. Here, points have their labels."""
-    for number, table in enumerate(findings.overview, 1):
+    for number, table in enumerate(findings.overview(), 1):
         key = "results" if number == 1 else f"results-{number}"
         yield key, for_markdown(table.title), _as_markdown(table_rows(table))
     comparison = findings.comparison

@@ -22,7 +22,7 @@ def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg:
         found: The findings to show.
         svg: The answer's chart as SVG, if there is one.
     """
-    tables = found.overview[1:] if found.glance else found.overview
+    tables = found.overview()[1 if found.glance else 0 :]
     return template("notebook").render(
         name=name,
         n_runs=len(records),

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property
 from importlib.metadata import version
 from pathlib import Path
@@ -21,12 +21,11 @@ from quorumlab.sim_core.answers.comparisons.tables import (
 )
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.of_points import MARKS
 from quorumlab.sim_core.answers.of_study import FIGURES
 from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
-from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.tables import ReportTable
-from quorumlab.sim_core.answers.terms import Titles
 from quorumlab.sim_core.figures.charts.browser import vega_script
 from quorumlab.sim_core.inference.differences import POWER
 from quorumlab.sim_core.inference.factors import point_results
@@ -72,20 +71,15 @@ class ReportData:
     """What this page leaves out."""
 
     @cached_property
-    def words(self) -> PointWords:
-        """Names the points by their values."""
-        return PointWords.of(self.records)
-
-    @cached_property
-    def titles(self) -> Titles:
-        """Gives a table the study's titles."""
+    def names(self) -> Names:
+        """The names for readers, with the study's titles."""
         outcomes = self.findings.outcomes
-        return Titles(outcomes.records if outcomes else self.records)
+        return Names.titled(outcomes.records if outcomes else self.records)
 
     @cached_property
-    def tables(self) -> list[ReportTable]:
+    def tables(self) -> Sequence[ReportTable]:
         """The tables of the findings, with the study's titles."""
-        return list(map(self.titles.with_titles, self.findings.tables))
+        return self.findings.tables(self.names)
 
 
 def report_data(
@@ -131,7 +125,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     )
     first_runs = list({record.label: record for record in subject.records}.values())
     points = point_results(subject.labels, first_runs)
-    settings = settings_of(points) if report is not None or not are_numbered(points) else []
+    has_settings = report is not None or not are_numbered(points)
     style = _read_asset("report.css")
     if pictures:
         from quorumlab.sim_core.figures.charts.theme import dark_style
@@ -149,10 +143,6 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     is_explored = (
         lead is not None and lead.name.startswith(("over_", "map_")) and not findings.figure_files
     )
-
-    def as_shown(table: ReportTable) -> ReportTable:
-        return subject.titles.with_titles(with_factor_columns(table, subject.words))
-
     return template().render(
         figures=figures,
         subject=subject,
@@ -164,8 +154,9 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         views=views,
         scripts=[*scripts, _read_asset("sorting.js"), _read_asset("place.js")],
         style=style,
-        found=replace(findings, tables=list(map(as_shown, findings.tables))),
-        words=subject.words,
+        found=findings,
+        tables=[with_factor_columns(table, subject.names) for table in subject.tables],
+        names=subject.names,
         is_provisional=any(doubt.code == UNFINISHED for doubt in findings.warnings),
         doubts=[doubt for doubt in findings.warnings if doubt.code != UNFINISHED],
         failures=failures,
@@ -178,11 +169,11 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         sections=sections,
         appendix=appendix,
         explanations=[*(explanations(report) if report else ()), *findings.footnotes],
-        gaps=list(map(subject.words.in_text, _gaps(subject))),
+        gaps=list(map(subject.names.in_text, _gaps(subject))),
         min_mean=MIN_MEAN,
         power=POWER,
         version=version("quorumlab"),
-        settings=list(map(subject.titles.with_titles, settings)),
+        settings=settings_of(points, subject.names) if has_settings else [],
     )
 
 

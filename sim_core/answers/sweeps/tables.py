@@ -8,17 +8,12 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.answers.terms import (
-    factor_term,
-    phrase,
-    result_term,
-)
 from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.sweeps.effect import (
     MAX_PANELS,
-    FactorEffect,
     Response,
     Sweep,
 )
@@ -274,18 +269,15 @@ def _part(value: float, low: float, high: float) -> float:
     return float((value / 2 - low / 2) / (high / 2 - low / 2)) if high > low else 0.0
 
 
-def _factors_of(sweep: Sweep, effect: FactorEffect) -> str:
-    terms = [factor_term(name, sweep.layout.short_name(name)) for name in effect.factors]
-    return phrase(" × ".join("{}" for _ in terms), *terms)
-
-
-def effects_table(sweep: Sweep) -> ReportTable:
+def effects_table(sweep: Sweep, names: Names) -> ReportTable:
     """Return the effect of each factor on each metric that varies, and the interactions that are shown."""
     rows = [
         Row(
-            result_term(effect.metric),
+            names.result(effect.metric),
             [
-                _factors_of(sweep, effect),
+                " × ".join(
+                    names.factor(name, sweep.layout.short_name(name)) for name in effect.factors
+                ),
                 percent(round(effect.share, 3)),
                 "not tested" if effect.p_holm is None else probability(effect.p_holm),
                 f"{effect.shape} (caution)" if effect.cautions else str(effect.shape),

@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from quorumlab.sim_core.answers.findings import Findings, NextStep
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
-from quorumlab.sim_core.answers.terms import (
-    factor_term,
-    result_term,
-)
 from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.methods.calibration.findings import (
     HEADS,
@@ -47,7 +44,7 @@ def findings_of_fit(fit: Calibration, name: str, config: ExperimentConfig) -> Fi
     return Findings(
         answer,
         warnings=fit.doubts,
-        tables=list(_tables(fit)),
+        tables=lambda names: list(_tables(fit, names)),
         charts=charts,
         methods=list(_methods(fit, config)),
         documents={
@@ -83,16 +80,16 @@ def _round_metrics(found: RoundProgress, keys: Mapping[str, str]) -> dict[str, f
     return {name: value for name, value in figures.items() if value is not None}
 
 
-def _row_of(estimate: Estimate) -> Row:
+def _row_of(estimate: Estimate, names: Names) -> Row:
     name, *cells = estimate.cells
-    return Row(name if estimate.is_noise else factor_term(estimate.key, name), cells)
+    return Row(name if estimate.is_noise else names.factor(estimate.key, name), cells)
 
 
-def _tables(fit: Calibration) -> Iterator[ReportTable]:
-    yield ReportTable("Fitted parameters", HEADS, list(map(_row_of, fit.estimates)))
+def _tables(fit: Calibration, names: Names) -> Iterator[ReportTable]:
+    yield ReportTable("Fitted parameters", HEADS, [_row_of(each, names) for each in fit.estimates])
     rows = [
         Row(
-            result_term(each.metric),
+            names.result(each.metric),
             [
                 "" if each.time is None else f"{each.time:g}",
                 f"{each.observed:,.6g}",

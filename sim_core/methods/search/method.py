@@ -116,7 +116,7 @@ class SearchMethod(Method):
         return Findings(
             answer,
             short_answer=(first, *violations[-1:]),
-            tables=[best_trials(found), *points.tables],
+            tables=lambda names: [best_trials(found, names), *points.tables(names)],
             charts=charts,
             methods=list(on_search(found, so_far, config)),
             documents={OPTIMISATION: document(found, so_far.name)},

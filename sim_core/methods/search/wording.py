@@ -4,14 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import settings_in_words
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.answers.terms import (
-    factor_term,
-    result_term,
-    value_term,
-)
 from quorumlab.sim_core.inference.factors import Factor, factors_of_runs
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.search.report import Optimisation, verdict
@@ -86,19 +82,19 @@ def shown_trials(found: Optimisation) -> list[Trial]:
     return [*first, *ordered[: max(0, MAX_ROWS - len(first))]]
 
 
-def best_trials(found: Optimisation) -> ReportTable:
+def best_trials(found: Optimisation, names: Names) -> ReportTable:
     """Return a table of the best trials with their settings and results."""
     shown = shown_trials(found)
-    heads = ["trial", *map(factor_term, found.keys, short_keys(found.keys))]
+    heads = ["trial", *map(names.factor, found.keys, short_keys(found.keys))]
     factors = [
         Factor(plain_name(key), tuple(trial.row[place] for trial in shown))
         for place, key in enumerate(found.keys)
     ]
     rows = []
     for metric in found.aim.metrics:
-        heads += [result_term(metric), "fresh"] if found.fresh else [result_term(metric)]
+        heads += [names.result(metric), "fresh"] if found.fresh else [names.result(metric)]
     for trial in shown:
-        cells = list(map(_cell, factors, trial.row))
+        cells = [_cell(*pair, names) for pair in zip(factors, trial.row, strict=True)]
         for metric in found.aim.metrics:
             cells.append(in_words(trial.means.get(metric)))
             if found.fresh:
@@ -108,10 +104,10 @@ def best_trials(found: Optimisation) -> ReportTable:
     return ReportTable(f"trials{few}: mean ± 95 % confidence interval", heads, rows)
 
 
-def _cell(factor: Factor, value: object) -> str:
+def _cell(factor: Factor, value: object, names: Names) -> str:
     if isinstance(value, float):
         return f"{value:.4g}"
-    return value_term(factor, value, str(value))
+    return names.value(factor, value, str(value))
 
 
 def short_keys(keys: Sequence[str]) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.of_inputs import SENSITIVITY
@@ -44,7 +45,7 @@ class SensitivityQuestions(SweepQuestions):
         )
         return Findings(
             replace(answer, notes=(*answer.notes, size)),
-            short_tables=list(wording.sensitivity_tables(found)),
+            short_tables=partial(wording.sensitivity_tables, found),
             documents={SENSITIVITY: found.to_json()},
         )
 

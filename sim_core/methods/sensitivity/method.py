@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 
 from quorumlab.sim_core.answers.findings import Findings, NextStep
 from quorumlab.sim_core.answers.of_inputs import SENSITIVITY
@@ -49,12 +50,12 @@ class SensitivityMethod(SweepMethod):
             yield from sensitivity_sections(found, so_far.results.meanings)
             yield from sweep.charts(steps_of)
 
-        tables = list(wording.sensitivity_tables(found))
+        tables = partial(wording.sensitivity_tables, found)
         return replace(
             sweep,
             answer=wording.sensitivity_answer(found),
             tables=tables,
-            short_tables=tables[: wording.MAX_METRICS],
+            short_tables=lambda names: tables(names)[: wording.MAX_METRICS],
             charts=charts,
             methods=[*sweep.methods, wording.on_sensitivity(found)],
             documents={**sweep.documents, SENSITIVITY: found.to_json()},

@@ -2,15 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import ReportTable, Row
-from quorumlab.sim_core.answers.terms import (
-    factor_term,
-    phrase,
-    result_term,
-)
 from quorumlab.sim_core.methods.sensitivity.stored import (
     HEADINGS,
     Sensitivity,
@@ -65,17 +59,19 @@ def sensitivity_answer(found: Sensitivity, n_metrics: int = MAX_METRICS) -> Answ
     return Answer("Which factor matters?", tuple(statements), (legend, *notes))
 
 
-def sensitivity_tables(found: Sensitivity) -> Iterator[ReportTable]:
-    """Yield the figures of each factor, a table for each metric."""
+def sensitivity_tables(found: Sensitivity, names: Names) -> list[ReportTable]:
+    """Return the figures of each factor, a table for each metric."""
+    tables = []
     for metric, (_, factors) in found.metrics.items():
         figures = by_importance(factors)
         rows = [
-            Row(factor_term(key, key.removeprefix("parameters.")), cells_of(own))
+            Row(names.factor(key, key.removeprefix("parameters.")), cells_of(own))
             for key, own in figures
         ]
         heads = ["factor", *(HEADINGS[field] for field in figures[0][1])]
-        title = phrase("Sensitivity of {}, with 95 % intervals", result_term(metric))
-        yield ReportTable(title, heads, rows)
+        title = f"Sensitivity of {names.result(metric)}, with 95 % intervals"
+        tables.append(ReportTable(title, heads, rows))
+    return tables
 
 
 def on_sensitivity(found: Sensitivity) -> Sentence:

@@ -13,6 +13,7 @@ from quorumlab.sim_core.answers.of_points import (
     compared,
     findings_of_points,
     of_slice,
+    percentile_tables,
 )
 from quorumlab.sim_core.answers.point_tables import main_means
 from quorumlab.sim_core.answers.statements import Answer, Statement
@@ -72,7 +73,7 @@ class SweepMethod(Method):
         report = found.comparison
         found = replace(
             found,
-            short_tables=[*main_means(results), *found.overview[1:]],
+            short_tables=lambda names: [*main_means(results), *percentile_tables(report, names)],
             methods=[
                 *on_points(so_far, config, report.sweep if report and report.is_sweep else None),
                 *on_replicates(so_far, config),

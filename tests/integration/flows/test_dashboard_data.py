@@ -8,6 +8,7 @@ import pytest
 
 from quorumlab.dashboard.page_ledger import proposals, votes
 from quorumlab.dashboard.queries import open_ledger, run_table
+from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.tasks.report.so_far import SoFar
 from tests.support.commands.inline import run_inline
 from tests.support.services.postgres import Postgres
@@ -27,7 +28,7 @@ def test_postgresql_gives_the_same_answers(postgres: Postgres, tmp_path: Path) -
     with open_ledger(tmp_path / "postgresql") as one, open_ledger(tmp_path / "sqlite") as other:
         runs = run_table(other, NAME)
         assert run_table(one, NAME).drop(columns="seconds").equals(runs.drop(columns="seconds"))
-        assert SoFar(one, NAME).findings.tables == SoFar(other, NAME).findings.tables
+        assert SoFar(one, NAME).findings.tables(PLAIN) == SoFar(other, NAME).findings.tables(PLAIN)
         ids = [run_table(ledger, NAME)["id"].tolist()[0] for ledger in (one, other)]
         for question, arguments in ((proposals, (0, 100)), (votes, (0, 0, 30))):
             first, second = (

@@ -46,7 +46,7 @@ class Bisection(Method):
         return Findings(
             Answer("Where is the root?", (Statement(f"y is 0 between {low} and {high}"),), ()),
             warnings=[Doubt("one-root", WARNING, ("y",), "Sweep x")],
-            tables=[ReportTable("Bracket", ["end", "x"], [Row("lower end", [str(low)])])],
+            tables=lambda _: [ReportTable("Bracket", ["end", "x"], [Row("lower end", [str(low)])])],
             charts=lambda _: [("Values", {"values": chart})],
             methods=["We halved the interval."],
             documents={"root.json": [low, high]},

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.results.records.record import PointOrigin
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
@@ -46,7 +47,7 @@ def test_tables_show_titles_as_text(tmp_path):
     assert '<th scope="col">Load, $5 {}</th>' in page  # among the settings of each point
     write_paper(subject, "", tmp_path)
     assert r"Wait $\tau$ $<$b$>$" in (tmp_path / "tables.tex").read_text()
-    assert subject.findings.tables[0].heads == ("point", "y")
+    assert subject.findings.tables(PLAIN)[0].heads == ("point", "y")
 
 
 def test_named_points_and_parts_have_titles():

@@ -2,8 +2,8 @@
 
 import pytest
 
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
-from quorumlab.sim_core.answers.point_words import PointWords
 from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.inference.factors import points_from
 from quorumlab.sim_core.results.records.record import PointOrigin
@@ -14,7 +14,7 @@ def words_of(points):
 
 
 def table_of(points):
-    table = ReportTable("", ["point", "y"], [Row(label, ["7"]) for label in points])
+    table = ReportTable("", ["point", "y"], [Row(label, ["7"], point=label) for label in points])
     shown = with_factor_columns(table, words_of(points))
     return [list(shown.heads), *([row.name, *row.cells] for row in shown.rows)]
 
@@ -87,7 +87,7 @@ def test_words_switches_and_the_option_of_a_group():
 def in_parts(*points):
     """Return the words for points of an earlier release, which have only their labels."""
     labels, parts, values = zip(*points, strict=True)
-    return PointWords(points_from(labels, values, list(map(PointOrigin, parts)), [{}] * len(parts)))
+    return Names(points_from(labels, values, list(map(PointOrigin, parts)), [{}] * len(parts)))
 
 
 def test_factors_with_the_same_last_name_are_told_apart_by_the_part():

@@ -1,8 +1,9 @@
-"""Name a point by its values. Its label stays in files, commands and frames, where programs look it up.
+"""The words for factors, values, points and results. Whatever builds a sentence or a table asks `Names`.
 
-A sweep makes labels such as `burnt_delivery_interval-5_reorder_threshold-2`. A table cannot be sorted by
-that, and a sentence with three of them cannot be read. So a point is shown by its `Coordinates`, which are
-the name that the user has given and the swept values:
+A sweep makes labels such as `burnt_delivery_interval-5_reorder_threshold-2`. They stay in files,
+commands and frames, where programs look them up. But a table cannot be sorted by them, and a sentence
+with three of them cannot be read. So readers get a point's `Coordinates`, which are its name and its
+swept values:
 
     in a sentence     (burnt, delivery_interval 5, reorder_threshold 2)
     in a table        the columns `part`, `delivery_interval` and `reorder_threshold`
@@ -11,8 +12,16 @@ A name that all points share is left out. A label that has only names and choice
 `five-vote` or `ring_majority`, stays as it is. The exception is a point in a part, such as one that
 `experiment.labels` has labelled. It is named by its part and by the values that vary in the part.
 
-The analyses write their sentences with labels, and `PointWords.in_answer` rewords them at the end. So no
-analysis needs to know how a point is shown, and a new one gets the words without any work.
+Outputs differ in who reads them, so there are three kinds of `Names`:
+
+| | In a sentence | In a table | For |
+|---|---|---|---|
+| `PLAIN` | labels | labels, and names from the code | JSON, and tables in the terminal |
+| `Names.of` | coordinates | the same | the answer |
+| `Names.titled` | coordinates | the study's titles (`figures/words.py`) | the report, `paper/` and Prefect |
+
+For example, `names.result("wait")` is "wait". With `titles: {wait: Waiting time $W$}`, it is "Waiting
+time W" for `Names.titled`.
 """
 
 from __future__ import annotations
@@ -22,9 +31,10 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.answers.statements import Answer
+from quorumlab.sim_core.figures.words import Words
 from quorumlab.sim_core.inference.factors import (
     Factor,
     PointResult,
@@ -33,9 +43,14 @@ from quorumlab.sim_core.inference.factors import (
     varying_factors,
     with_formulas,
 )
-from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.inference.sweeps.layout import layout_of
+from quorumlab.sim_core.results.factor_names import names_of
+from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.text.math_titles import as_plain
 
+MAX_IN_A_TITLE = 4
+"""A point with more factors gets no title from their titles."""
 MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")
 """A word of a sentence. An option's value is excluded, since users may paste that command."""
 
@@ -48,21 +63,57 @@ class Pieces(NamedTuple):
     """The place of each swept factor among those that vary, and its value in words."""
 
 
-class PointWords:
-    """The words for the points of an experiment."""
+class Names:
+    """The words for the factors, values, points and results of an experiment."""
 
-    def __init__(self, points: Sequence[PointResult]) -> None:
+    def __init__(self, points: Sequence[PointResult] = (), titles: Words | None = None) -> None:
+        """Without `titles`, tables get labels and the names from the code."""
         self._points = points
+        self._titles = titles
         self._varying = varying_factors(points)
         self._axes = {factor.name: axis for axis, factor in enumerate(self._varying)}
         self.places = {point.label: place for place, point in enumerate(points)}
         """The place of each point among the values of a factor."""
 
     @classmethod
-    def of(cls, records: Sequence[RunRecord]) -> PointWords:
-        """Return the words for the points of some runs."""
-        examples = {run.label: run for run in records}
-        return cls(points_of(list(examples), list(examples.values())))
+    def of(cls, records: Sequence[RunRecord]) -> Names:
+        """Return the names of some runs, without titles."""
+        return cls(_points_of(records))
+
+    @classmethod
+    def titled(cls, records: Sequence[RunRecord]) -> Names:
+        """Return the names of some runs, with the titles of their study."""
+        meanings = meanings_of(records)
+        if not meanings.is_described_by_user:  # a model's own titles are for its charts
+            meanings = replace(meanings, declared={})
+        return cls(_points_of(records), Words(meanings, names_of(records)))
+
+    def factor(self, key: str, text: str | None = None) -> str:
+        """Return a factor or an uncertain input for a table. `text` is its usual form, if not the key.
+
+        A factor without a title gets its short name, unless `text` is even shorter.
+        """
+        if self._titles is None:
+            return text or key
+        name = plain_name(key)
+        short = min(self._titles.names.short(name), text or name, key=len)
+        return as_plain(self._titles.title_of_factor(name) or "") or short
+
+    def value(self, factor: Factor, value: Any, text: str | None = None) -> str:
+        """Return a value of a factor for a table. `text` is its usual form, if not the factor's."""
+        title = self._titles.titles_of_values(factor).get(value) if self._titles else None
+        return as_plain(title or "") or text or factor.text(value)
+
+    def result(self, name: str, text: str | None = None) -> str:
+        """Return an outcome or a series for a table. `text` is its usual form, if not the name."""
+        title = self._titles.title_of_result(name) if self._titles else None
+        return as_plain(title or "") or text or name
+
+    def point(self, label: str) -> str:
+        """Return a point for a table."""
+        if self._titles is None:
+            return label
+        return self._titles_of_points.get(label) or self.words(label)
 
     @cached_property
     def pieces(self) -> dict[str, Pieces]:
@@ -180,3 +231,60 @@ class PointWords:
             notes=tuple(map(self.in_text, answer.notes)),
             legend=self.in_text(answer.legend),
         )
+
+    @cached_property
+    def _titles_of_points(self) -> dict[str, str]:
+        titles = self._titles
+        if titles is None or not (titles.meanings.titles or titles.meanings.declared):
+            return {}
+        named = titles.titles_of_values(Factor("point", tuple(self.places)))
+        return self._of_swept_points(titles) | {x: as_plain(title) for x, title in named.items()}
+
+    def _of_swept_points(self, titles: Words) -> dict[str, str]:
+        """Return words such as `Burnt, Rainfall 2` for labels such as `burnt_rain-2`."""
+        layout = layout_of(self._points)
+        if layout is None or layout.has_own_names or not layout.is_grid:
+            return {}
+        # The values of factors would lose the name of a part, and a shared point has several sets of them.
+        has_hidden_parts = len({*layout.parts}) > 1 and layout.of_parts is None
+        if has_hidden_parts or len(layout.labels) != len(self._points):
+            return self._with_titles_of_parts(titles)
+        factors = [layout.factors[axis] for axis in layout.order_of_sweep]
+        has_titles = any(
+            titles.titles_of_values(factor) or titles.title_of_factor(factor.name)
+            for factor in factors
+        )
+        if not has_titles or len(factors) > MAX_IN_A_TITLE:
+            return {}
+        columns = [self._of_values(factor, titles.titles_of_values(factor)) for factor in factors]
+        return {label: ", ".join(row) for label, *row in zip(layout.labels, *columns, strict=True)}
+
+    def _of_values(self, factor: Factor, titles: dict[Any, str]) -> list[str]:
+        """Return the words for the value of a factor at each point."""
+        prefix = "" if factor.is_of_parts else f"{self.factor(factor.name)} "
+        words = {
+            level: as_plain(titles.get(level, "")) or prefix + factor.text(level)
+            for level in factor.levels
+        }
+        return [words[value] for value in factor.values]
+
+    def _with_titles_of_parts(self, titles: Words) -> dict[str, str]:
+        """Return the labels that begin with a part that has a title, such as `Full grid, dose-2`."""
+        parts = tuple(dict.fromkeys(part for point in self._points for part in point.parts))
+        of_parts = titles.titles_of_values(Factor(titles.names.of_parts, parts))
+        by_label = {}
+        for point in self._points:
+            for part in filter(of_parts.get, point.parts):
+                if f"{point.label}_".startswith(f"{part}_"):
+                    words = as_plain(of_parts[part]), point.label[len(part) + 1 :]
+                    by_label[point.label] = ", ".join(filter(None, words))
+        return by_label
+
+
+PLAIN = Names()
+"""Leaves labels and the names from the code as they are."""
+
+
+def _points_of(records: Sequence[RunRecord]) -> list[PointResult]:
+    examples = {run.label: run for run in records}
+    return points_of(list(examples), list(examples.values()))
