@@ -27,6 +27,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.ledger.earlier.releases import with_release
 from quorumlab.sim_core.metrics.expressions import MISSING, parse_expression, parse_threshold
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.provenance import Provenance
@@ -49,8 +50,6 @@ OF_THE_RUN = re.compile(
 )
 """Matches the names of quorumlab's tags that do not represent settings."""
 UNSET = ("null", "", "[]", "{}")
-RELEASES = {None: "up to 0.8.0", "1": "after 0.8.0"}
-"""The releases that give the runs of users' models each stamp."""
 BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
 """Key suffixes for the bounds of an interval, with the corresponding `Interval` attributes."""
 ENDINGS = BOUNDS | {"_range_low": "range_low", "_range_high": "range_high"}
@@ -109,9 +108,6 @@ def _to_params_and_tags(
 def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> dict[str, str]:
     """Return a point's settings from its MLflow run, whether they are parameters or tags.
 
-    A user's model may give other results after an upgrade (`user_models/stamp.py`), and a repeated
-    sweep has the same seeds. So its points stay apart, by the setting `quorumlab_release`.
-
     >>> stored = published_settings({"model": "external", "collect.file": "null", "seed": "1"}, {})
     >>> stored == published_settings({"started": "Jan 02", "seed": "1"}, {"quorumlab.model": "external"})
     True
@@ -125,10 +121,7 @@ def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> di
         name = key.removeprefix(TAG)
         if key.startswith(TAG) and not OF_THE_RUN.fullmatch(name) and text not in UNSET:
             settings[name] = text
-    if settings.get("model") == "external":
-        stamp = settings.pop("stamp", None)
-        settings["quorumlab_release"] = RELEASES.get(stamp, f"stamp {stamp}")
-    return settings
+    return with_release(settings)
 
 
 def published_results(metrics: Mapping[str, float]) -> dict[str, float]:

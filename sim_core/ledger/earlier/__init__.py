@@ -15,6 +15,7 @@ studies and scripts must use today's names. Changes of the tables are in `../mig
 | `plain_warnings` | warnings that are sentences, without a code | up to 0.3.0 |
 | `result_files` | folders of results without the hashes of their files | up to 0.3.0 |
 | `releases` | runs of users' models that get a warning about known faults | up to 0.7.0 |
+| | points in MLflow without a stamp | up to 0.8.0 |
 
 The model's process cannot import this package, so its `calling/earlier_modules.py` translates the
 names of modules in the settings of releases up to 0.8.0.

@@ -1,4 +1,4 @@
-"""Tell the experiments of releases before 0.8.0, which had known faults in running users' models."""
+"""Tell the experiments of earlier releases, which had known faults in running users' models."""
 
 from __future__ import annotations
 
@@ -14,6 +14,8 @@ EARLIER_RELEASE = Doubt(
     "(docs/guides/upgrade.md) says which results of such releases may be wrong",
     advice="To simulate them again, repeat the command.",
 )
+RELEASES = {None: "up to 0.8.0", "1": "after 0.8.0"}
+"""The releases that give the runs of users' models each stamp."""
 
 
 def is_before_0_8(environment: Mapping[str, Any]) -> bool:
@@ -24,3 +26,16 @@ def is_before_0_8(environment: Mapping[str, Any]) -> bool:
     """
     release = environment.get("packages", {}).get("quorumlab", "0")
     return [int(number) for number in re.findall(r"\d+", release)] < [0, 8]
+
+
+def with_release(published: Mapping[str, str]) -> dict[str, str]:
+    """Return a point's settings from MLflow, with `quorumlab_release` in place of the stamp.
+
+    A user's model may give other results after an upgrade (`user_models/stamp.py`), and a repeated
+    sweep has the same seeds. So such points must stay apart, by a setting that readers understand.
+    """
+    settings = dict(published)
+    if settings.get("model") == "external":
+        stamp = settings.pop("stamp", None)
+        settings["quorumlab_release"] = RELEASES.get(stamp, f"stamp {stamp}")
+    return settings

@@ -36,6 +36,7 @@ def bound(schema: Any, key: str) -> int:
 
 def test_page_has_the_limits_of_the_code() -> None:
     page = (ROOT / "docs" / "reference" / "limits.md").read_text("utf-8")
+    page = re.sub(r"(?m)^\| Extra .*\n(\|.*\n)+", "", page)  # that table has no limits
     stated = {
         what: [
             int(number.replace(",", "")) * UNITS[unit]

@@ -100,7 +100,7 @@ def test_entries_without_a_table_are_refused_before_any_run(tmp_path, monkeypatc
 def test_expressions_come_from_stored_series(tmp_path, monkeypatch):
     install(monkeypatch, wave)
     report = run_inline(tmp_path, *scripted(2, 4, steps=10, replicates=1)).comparison
-    assert [each.metric for each in report.comparisons] == ["ill"]
+    assert [each.metric for each in report.comparisons] == ["max(ill)", "argmax(ill)"]
     peak = report.comparisons[0]
     assert (peak.metric, peak.found.mean, peak.found.baseline_mean) == ("max(ill)", 4, 2)
     expected = {

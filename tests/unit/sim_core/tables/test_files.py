@@ -71,15 +71,15 @@ def expect(row, figures):
             "left out: 1 KILLED run.*Caution: 1 of 7 runs of adam",
         ),
         (
-            "error_cell.csv",
+            "error_cell.csv --metric accuracy",
             {"n": 5, "difference": 0.0198, "p": 6.853e-05},
             "accuracy has no value in data row 1",
         ),
         ("hyperfine.json", {"n": 6, "ci_low": -0.012631, "p": 0.1965}, "hyperfine"),
         ("mesa_steps.csv --point rate --metric Infected:lower", LAST_STEPS | OPEN, "last Step"),
-        ("mesa_steps.csv", LAST_STEPS, "assumed --point rate"),
+        ("mesa_steps.csv --metric Infected", LAST_STEPS, "assumed --point rate"),
         (
-            "netlogo_table.csv --point rate",
+            "netlogo_table.csv --point rate --metric 'count turtles'",
             LAST_STEPS | {"metric": "count turtles"},
             "steps of 8 runs",
         ),
