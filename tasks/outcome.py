@@ -12,8 +12,10 @@ from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.ledger.writer import QueueCounts
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.results.stored_runs import Execution
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
+
+NO_WORK = Execution()
 
 
 @dataclass(frozen=True)
@@ -28,6 +30,10 @@ class SimulationEffort:
     adjustments: tuple[dict[str, Any], ...] = ()
     """How the number and size of batches were adjusted in response to resource shortages."""
     queue: QueueCounts = field(default_factory=QueueCounts)
+
+    def on(self, run_key: str) -> Execution:
+        """Return the work on a run, which is none if the run was reused."""
+        return self.executions.get(run_key, NO_WORK)
 
     @property
     def utilisation(self) -> Utilisation | None:

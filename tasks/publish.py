@@ -68,8 +68,8 @@ def publish(
         return outcome
     # The calling program starts a new MLflow run each time, so the results must be published again.
     again = again or session.config.tracking.kind == "mlflow_caller"
-    if not (again or publisher) and made.are_current() and all(r.published for r in ended):
-        run_ids = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
+    if not (again or publisher) and made.are_current() and all(r.stored.published for r in ended):
+        run_ids = {r.label: r.stored.mlflow_run_id for r in ended if r.stored.mlflow_run_id}
         return replace(outcome, publication=Publication(run_ids))
     try:
         with session.stage("publish", "publishing to MLflow"):

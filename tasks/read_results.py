@@ -36,7 +36,7 @@ def read_results(
     experiment = session.experiment()
     executions = effort.executions if effort else {}
     method = method_of(session.config)
-    results = collect_results(ledger, session.name, executions, with_series=method.traits.is_sample)
+    results = collect_results(ledger, session.name, with_series=method.traits.is_sample)
     states = [record.state for record in results.records]
     finished = [r.run_id for r in results.records if r.state == State.FINISHED]
     counts = {

@@ -38,8 +38,8 @@ from quorumlab.sim_core.methods.choice import method_of, questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
-from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.activity import Activity
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec

@@ -12,9 +12,8 @@ import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import asdict, dataclass, replace
 from functools import partial
-from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -26,6 +25,7 @@ from quorumlab.sim_core.results.frame import runs_frame
 from quorumlab.sim_core.results.records.metric_columns import as_dict
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.steps import StepsOf, steps_in_parts
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.settings.figures import SETTINGS_FILE
 from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
@@ -49,32 +49,10 @@ if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.answers.charts.gallery import Gallery
     from quorumlab.sim_core.figures.charts.sections import Section
 
-HIDDEN = {
-    "number",
-    "point_index",
-    "config",
-    "claimed_at",
-    "published",
-    "meanings",
-    "scales",
-    "caveats",
-    "courses",
-    "draw",
-    "drawn",
-    "further_steps",
-    "attempt",
-    "timed_by",
-    "cost_of_resources",
-    "seed_is_given",
-    "is_deterministic",
-    "origin",
-}
 RECORD = "made.json"
 SUMMARY = "summary.json"
 RUNS = "runs.parquet"
 STEPS = "steps.parquet"
-SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
-_get_shown_fields = attrgetter(*SHOWN)
 MIN_SAMPLES_OF_CURVE = 3
 EDITION = 4
 """Raise this number after you correct what the files show. A repeated command then writes them again."""
@@ -131,8 +109,16 @@ def _run_fingerprint(run: RunRecord) -> list[Any]:
 
     The steps are represented by the run's ledger head, which is a hash of all its steps.
     """
-    rows = run.ledger_head, run.ledger_rows
-    return [run.run_id, run.state, run.horizon, *rows, as_dict(run.metrics), run.error, run.attempt]
+    rows = run.stored.ledger_head, run.stored.ledger_rows
+    return [
+        run.run_id,
+        run.state,
+        run.horizon,
+        *rows,
+        as_dict(run.metrics),
+        run.error,
+        run.stored.attempt,
+    ]
 
 
 def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
@@ -156,7 +142,7 @@ def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
     except (FileNotFoundError, ValueError, KeyError):
         return False
     return before != _heads_by_state(
-        (run.state, run.ledger_head) for run in outcome.results.records
+        (run.state, run.stored.ledger_head) for run in outcome.results.records
     )
 
 
@@ -318,7 +304,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     comparison = outcome.comparison
     operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
     utilisation = outcome.effort.utilisation
-    mlflow_runs = {record.label: record.mlflow_run_id for record in results.records}
+    mlflow_runs = {record.label: record.stored.mlflow_run_id for record in results.records}
     points = (
         {
             "label": label,
@@ -347,7 +333,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "operations": {name: asdict(figures) for name, figures in operations.items()},
         "warnings": outcome.warnings,
         "issues": session.telemetry.issues,
-        "runs": map(_summary_entry, results.records),
+        "runs": (_summary_entry(run, outcome.effort.on(run.run_id)) for run in results.records),
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
         "best": comparison.best if comparison else {},
@@ -363,10 +349,28 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     write_json(session.folder / SUMMARY, summary)
 
 
-def _summary_entry(run: RunRecord) -> dict[str, Any]:
-    entry = dict(zip(SHOWN, _get_shown_fields(run), strict=True))
-    entry["metrics"] = as_dict(run.metrics)
-    return entry
+def _summary_entry(run: RunRecord, execution: Execution) -> dict[str, Any]:
+    return {
+        "run_id": run.run_id,
+        "label": run.label,
+        "point": run.point,
+        "replicate": run.replicate,
+        "seed": run.seed,
+        "state": run.state,
+        "steps": run.steps,
+        "steps_executed": execution.steps_executed,
+        "resumed_from_step": execution.resumed_from_step,
+        "horizon": run.horizon,
+        "ledger_head": run.stored.ledger_head,
+        "ledger_rows": run.stored.ledger_rows,
+        "metrics": as_dict(run.metrics),
+        "wall_seconds": run.stored.wall_seconds,
+        "mlflow_run_id": run.stored.mlflow_run_id,
+        "error": run.error,
+        "steps_shared": execution.steps_shared,
+        "details": run.details,
+        "model_seed": run.model_seed,
+    }
 
 
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:

@@ -116,7 +116,7 @@ class RunData:
         """
         run = self._run(run_id)
         files = RunFiles(self.folder.parents[1])
-        return files.in_state(run.state, run_id, run.horizon, run.attempt, run.error)
+        return files.in_state(run.state, run_id, run.horizon, run.stored.attempt, run.error)
 
     def _run(self, run_id: str) -> RunRecord:
         runs = {record.run_id: record for record in self._results.records}
@@ -153,6 +153,6 @@ class RunData:
         last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)
         with opened(self.folder.parents[1]) as (_, ledger):
             sources = top_sources(
-                ledger, run_id, run.attempt, first_step=first_step, last_step=last
+                ledger, run_id, run.stored.attempt, first_step=first_step, last_step=last
             )
         return pd.DataFrame(sources, columns=Source._fields)

@@ -129,7 +129,7 @@ def with_speed(
             label: ledger.experiment(night.speed_held.get(label, last.name)) or last
             for label in {run.label for run in records}
         }
-    run_seconds = sum(r.wall_seconds for r in records)
+    run_seconds = sum(r.stored.wall_seconds for r in records)
     night_seconds = night.decided_at - tonight.created_at
     seconds = seconds_for_timing(requested, run_seconds, night_seconds)
     if not seconds:
@@ -195,8 +195,8 @@ def _shortest_runs(records: Sequence[RunRecord]) -> dict[str, float]:
 
     The shortest is used because the first run in each worker also includes loading the model.
     """
-    by_time = sorted(records, key=lambda run: -run.wall_seconds)
-    return {run.label: run.wall_seconds for run in by_time}
+    by_time = sorted(records, key=lambda run: -run.stored.wall_seconds)
+    return {run.label: run.stored.wall_seconds for run in by_time}
 
 
 def _choose_points(plan: Plan) -> list[int]:

@@ -75,8 +75,9 @@ def closing_lines(outcome: Outcome) -> list[str]:
     ):  # the answer for a sweep covers all metrics
         more = counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
-    if shared := sum(record.steps_shared for record in records):
-        simulated = sum(record.steps_executed for record in records)
+    executions = [outcome.effort.on(record.run_id) for record in records]
+    if shared := sum(execution.steps_shared for execution in executions):
+        simulated = sum(execution.steps_executed for execution in executions)
         lines.append(
             f"{simulated:,} steps simulated, {shared:,} shared with runs of the same warm-up"
         )

@@ -202,12 +202,12 @@ def against_pairs(evidence: Evidence) -> Caution | None:
 def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:
     """Explain why a time or memory measure, or a cost based on one, includes more than the run."""
     parts = resources_behind(records, metric)
-    if PEAK in parts and any(record.ledger_head for record in records):
+    if PEAK in parts and any(record.stored.ledger_head for record in records):
         yield Caution(
             "the peak of a worker includes its earlier runs", ", also those of other points"
         )
     if parts - {PEAK}:
-        n_shared = sum(record.further_steps > 0 for record in records)
+        n_shared = sum(record.timing.further_steps > 0 for record in records)
         if n_shared and parts & {"cpu_seconds", "wall_seconds"}:
             yield Caution(
                 f"{n_shared} of {len(records)} runs are shared with a longer experiment",

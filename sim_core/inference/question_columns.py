@@ -166,7 +166,7 @@ def _timed_by(records: Sequence[RunRecord], metric: str) -> dict[str, dict[Key, 
     commands: dict[str, dict[Key, Hashable]] = {}
     for record in records if resources_behind(records, metric) - {PEAK} else ():
         if record.state == "finished":
-            commands.setdefault(record.label, {})[record.pairing] = record.timed_by
+            commands.setdefault(record.label, {})[record.pairing] = record.timing.commands
     return commands
 
 

@@ -50,7 +50,10 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
     ) in shapes:  # columns are in the order of their first appearance
         readers |= {name: attrgetter(name) for name in ("run_id", "label")}
         readers |= {key: partial(_setting, key) for key in (*point_keys, *drawn_keys)}
-        readers |= {name: attrgetter(name) for name in run_columns}
+        readers |= {
+            name: attrgetter(f"stored.{name}" if name.startswith("ledger") else name)
+            for name in run_columns
+        }
         readers |= {
             PREFIX + metric if metric in taken else metric: partial(_metric, metric)
             for metric in metrics

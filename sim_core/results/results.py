@@ -18,7 +18,7 @@ from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, re
 from quorumlab.sim_core.results.records.run_warnings import run_doubts
 from quorumlab.sim_core.results.records.units import Units
 from quorumlab.sim_core.results.series.steps import steps_frame, with_settings
-from quorumlab.sim_core.results.stored_runs import Execution, run_records
+from quorumlab.sim_core.results.stored_runs import run_records
 from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.settings.metrics.meanings import Definition
 from quorumlab.sim_core.text.doubts import Doubt
@@ -115,7 +115,6 @@ class ExperimentResults:
 def collect_results(
     ledger: Ledger,
     name: str,
-    executions: Mapping[str, Execution] | None = None,
     *,
     metrics: Sequence[str] = (),
     units: Units | None = None,
@@ -129,7 +128,6 @@ def collect_results(
     Args:
         ledger: The ledger that holds the experiment.
         name: The name of the experiment.
-        executions: The work that the current command did on each run, by run key.
         metrics: Names of metrics. The expressions among them are evaluated.
         units: The units to convert to. By default, they are chosen from this experiment's runs.
         with_series: Whether to read the `courses`, which only verdicts need.
@@ -144,7 +142,6 @@ def collect_results(
         name,
         labels,
         values,
-        executions,
         metrics,
         units,
         with_series=with_series,

@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
@@ -33,7 +33,7 @@ from quorumlab.sim_core.results.outcomes.formulas import arithmetic_in
 from quorumlab.sim_core.results.outcomes.named import with_named_outcomes
 from quorumlab.sim_core.results.records.courses import Course
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord
+from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, Stored, Timing
 from quorumlab.sim_core.results.records.state_counts import with_all_states
 from quorumlab.sim_core.results.records.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.results.series.stored_series import with_courses
@@ -64,33 +64,11 @@ INFINITIES = frozenset({math.inf, -math.inf})
 NO_COURSES: Mapping[str, Course] = {}
 
 
-@dataclass(frozen=True)
-class Execution:
-    """Work that the current command did on a run. Reused runs have none."""
-
-    resumed_from_step: int = 0
-    steps_executed: int = 0
-    """Steps since the run last started or resumed."""
-    steps_shared: int = 0
-    """Steps reused from another run's prefix."""
-    is_over: bool = False
-
-    def advanced(self, steps: int, *, is_over: bool, shared: bool = False) -> Execution:
-        """Return a copy updated for one more segment."""
-        if shared:
-            return replace(self, steps_shared=self.steps_shared + steps, is_over=is_over)
-        return replace(self, steps_executed=self.steps_executed + steps, is_over=is_over)
-
-
-REUSED = Execution()
-
-
 def run_records(
     ledger: Ledger,
     name: str,
     labels: Sequence[str],
     values: Sequence[Mapping[str, Any]],
-    executions: Mapping[str, Execution] | None = None,
     metrics: Sequence[str] = (),
     units: Units | None = None,
     *,
@@ -109,7 +87,6 @@ def run_records(
         name: The name of the experiment.
         labels: The label of each point.
         values: The swept values of each point.
-        executions: The work that the current command did on each run, by run key.
         metrics: Names of metrics. The expressions among them are evaluated.
         units: The units from `shared_units`. By default, they are chosen from these runs.
         with_series: Whether to read the `courses`, which only verdicts need.
@@ -146,7 +123,7 @@ def run_records(
         reports_length=any(LENGTH in (row.summary or ()) for row in rows),
     )
     doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
-    maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)
+    maker = _RecordMaker(experiment, labels, values, units, meanings, comparison)
     records: list[RunRecord] = []
     rows.reverse()
     while rows:  # release the rows in parts, to free memory for the records
@@ -212,7 +189,6 @@ class _RecordMaker:
         experiment: Experiment,
         labels: Sequence[str],
         values: Sequence[Mapping[str, Any]],
-        executions: Mapping[str, Execution],
         units: Units,
         meanings: Meanings,
         comparison: ComparisonConfig,
@@ -220,7 +196,6 @@ class _RecordMaker:
         self._experiment = experiment
         self._labels = labels
         self._values = values
-        self._executions = executions
         self._units = units
         self._meanings = meanings
         self._is_deterministic = comparison.deterministic
@@ -232,7 +207,7 @@ class _RecordMaker:
         self._columns = MetricColumns()
         self._points: dict[int, _OfPoint] = {}
         self._scales: dict[tuple[Any, ...], Scales] = {}
-        self._timers: dict[tuple[float | None, ...], tuple[float | None, ...]] = {}
+        self._timings: dict[Timing, Timing] = {}
 
     def _of_point(self, row: RunRow) -> _OfPoint:
         if row.point not in self._points:
@@ -246,47 +221,45 @@ class _RecordMaker:
 
     def record(self, row: RunRow, ledger_rows: int) -> RunRecord:
         """Return the record of a run that has `ledger_rows` rows in the ledger."""
-        executed = self._executions.get(row.run_key, REUSED)
         point = self._of_point(row)
         drawn = row.config.get(DRAWN)
         scales = self._units.scales(row)
-        timed_by = row.first_timed_by, row.timed_by
+        timing = Timing((row.first_timed_by, row.timed_by), row.timed_steps - row.steps_done)
+        stored = Stored(
+            attempt=row.attempt,
+            ledger_head=row.ledger_head,
+            ledger_rows=ledger_rows,
+            scales=self._scales.setdefault(tuple(scales.items()), scales),
+            claimed_at=row.claimed_at or 0.0,
+            wall_seconds=row.wall_seconds,
+            mlflow_run_id=row.mlflow_run_id,
+            published=row.published,
+        )
         return RunRecord(
             run_id=row.run_key,
             number=row.id,
             point_index=row.point,
             label=self._labels[row.point],
             point=point.values,
-            state=row.state.value if isinstance(row.state, State) else row.state,
-            steps=stored_steps(row.steps_done, row.details),
-            steps_executed=executed.steps_executed,
-            steps_shared=executed.steps_shared,
-            resumed_from_step=executed.resumed_from_step,
-            ledger_head=row.ledger_head,
-            ledger_rows=ledger_rows,
-            metrics=self._columns.add(_metrics(row, scales, has_cost=self._meanings.has_cost)),
-            claimed_at=row.claimed_at or 0.0,
+            config=point.without_draw if drawn else row.config,
+            origin=point.origin,
             replicate=row.replicate,
             seed=row.seed,
-            horizon=row.horizon,
-            wall_seconds=row.wall_seconds,
-            config=point.without_draw if drawn else row.config,
-            mlflow_run_id=row.mlflow_run_id,
-            published=row.published,
-            error=row.error,
-            details=self._project.details_for(point.settings, row.details),
-            meanings=self._meanings,
-            further_steps=row.timed_steps - row.steps_done,
-            scales=self._scales.setdefault(tuple(scales.items()), scales),
-            courses=NO_COURSES,
+            seed_is_given=self._has_given_seeds,
+            model_seed=self._project.received_seed(point.settings, row.seed, row.replicate),
+            is_deterministic=self._is_deterministic,
             draw=row.replicate // self._seeds_per_draw if drawn else None,
             drawn=drawn,
-            attempt=row.attempt,
-            timed_by=self._timers.setdefault(timed_by, timed_by),
-            model_seed=self._project.received_seed(point.settings, row.seed, row.replicate),
-            seed_is_given=self._has_given_seeds,
-            is_deterministic=self._is_deterministic,
-            origin=point.origin,
+            state=row.state.value if isinstance(row.state, State) else row.state,
+            error=row.error,
+            steps=stored_steps(row.steps_done, row.details),
+            horizon=row.horizon,
+            metrics=self._columns.add(_metrics(row, scales, has_cost=self._meanings.has_cost)),
+            meanings=self._meanings,
+            courses=NO_COURSES,
+            details=self._project.details_for(point.settings, row.details),
+            stored=stored,
+            timing=self._timings.setdefault(timing, timing),
         )
 
 
@@ -423,7 +396,8 @@ def _add_costs(records: list[RunRecord], weights: Mapping[str, float]) -> None:
             if value and name in resources:
                 measured += price * value
         metrics = columns.add({**record.metrics, COST: None if math.isnan(cost) else cost})
-        records[index] = replace(record, metrics=metrics, cost_of_resources=measured)
+        timing = record.timing._replace(cost=measured) if measured else record.timing
+        records[index] = replace(record, metrics=metrics, timing=timing)
 
 
 def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:

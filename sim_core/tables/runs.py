@@ -57,12 +57,6 @@ MAX_ROWS_NAMED = 6
 MAX_VALUES_NAMED = 3
 MIN_RUNS_FOR_STRAY = 3
 ALL = "all runs"
-NOT_SIMULATED = RunRecord(
-    run_id="", number=0, point_index=0, label="", point={}, replicate=0, seed=0, state="finished",
-    steps=0, steps_executed=0, resumed_from_step=0, horizon=0, ledger_head=None, ledger_rows=0,
-    metrics={}, wall_seconds=0.0, claimed_at=0.0, config={},
-)  # fmt: skip
-"""The fields of a run about which a table says nothing."""
 
 
 @dataclass(frozen=True)
@@ -318,8 +312,7 @@ def _runs(
         if label not in origins:
             swept = {f"parameters.{factor}": value for factor, value in point.items()}
             origins[label] = PointOrigin(coordinates=Coordinates.named(label, swept))
-        run = replace(
-            NOT_SIMULATED,
+        run = RunRecord(
             run_id=str(index),
             label=label,
             origin=origins[label],

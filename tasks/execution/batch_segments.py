@@ -31,7 +31,7 @@ from quorumlab.sim_core.errors import (
     QuorumlabError,
 )
 from quorumlab.sim_core.ledger.stored_runs.claims import Claim
-from quorumlab.sim_core.results.stored_runs import Execution
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment

@@ -8,7 +8,7 @@ from pathlib import Path
 from quorumlab.sim_core.ledger.row_checks import label_of
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.stored_runs import Execution
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.system.machine import shell

@@ -49,7 +49,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.results.stored_runs import Execution
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.worker.batch import shared_steps
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH

@@ -50,8 +50,8 @@ from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.project import Project
-from quorumlab.sim_core.results.stored_runs import Execution
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.run_files import FilePart
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment

@@ -16,7 +16,7 @@ from prefect.cache_policies import NO_CACHE
 from prefect.states import Failed
 
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.results.stored_runs import Execution
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch

@@ -45,7 +45,7 @@ def _subject(metric: str) -> str:
 
 def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
     """Return whether points may differ in a metric only because of measured time or memory."""
-    if not resources_behind(records, metric) or not any(run.ledger_head for run in records):
+    if not resources_behind(records, metric) or not any(run.stored.ledger_head for run in records):
         return False
     if metric != COST:
         return True
@@ -55,7 +55,7 @@ def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
         points.setdefault(run.label, []).append(run)
     means = sorted(_mean(point_runs, COST) for point_runs in points.values())
     gap = min((high - low for low, high in pairwise(means)), default=0.0)
-    costs = [run.cost_of_resources for run in runs] or [0.0]
+    costs = [run.timing.cost for run in runs] or [0.0]
     return max(costs) - min(costs) >= NEGLIGIBLE * gap
 
 

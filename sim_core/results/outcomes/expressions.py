@@ -180,7 +180,7 @@ def _evaluate(
     caveats = []
     length = max(1, length_of(record, series)) if expressions and horizon else 0
     for text, expression in expressions.items():
-        if record.scales.get(expression.series, 1) is None:  # the warning on units says why
+        if record.stored.scales.get(expression.series, 1) is None:  # the warning on units says why
             results[text] = None
             continue
         values = series.get(expression.series, np.empty(0))

@@ -57,63 +57,93 @@ NO_ORIGIN = PointOrigin()
 
 
 @dataclass(frozen=True, slots=True)
-class RunRecord:
-    """One run of an experiment, as written to summary.json."""
+class Stored:
+    """The ledger's facts about a run, which locate its data and describe its publication."""
 
-    run_id: str
-    number: int
-    """Key of the run's rows in the database; for another program's table, the number of its row."""
-    point_index: int
-    label: str
-    point: dict[str, Any]
-    replicate: int
-    seed: int
-    state: str
-    steps: int
-    steps_executed: int
-    resumed_from_step: int
-    horizon: int
-    ledger_head: str | None
-    ledger_rows: int
-    metrics: RunMetrics
-    wall_seconds: float
-    claimed_at: float
-    config: dict[str, Any] = field(repr=False)
+    attempt: int = 1
+    """The attempt at this run that the experiment refers to."""
+    ledger_head: str | None = None
+    ledger_rows: int = 0
+    scales: Mapping[str, Fraction | None] = field(default_factory=dict)
+    """The factors that convert stored series to the units of the metrics, see `units.Scales`."""
+    claimed_at: float = 0.0
+    wall_seconds: float = 0.0
+    """The time that the run has taken, even if it has no result."""
     mlflow_run_id: str | None = None
     published: bool = False
-    error: str | None = None
-    steps_shared: int = 0
-    details: dict[str, Any] = field(default_factory=dict)
-    """The model's report on the run, see `Progress.details`."""
-    meanings: Meanings = field(default_factory=Meanings, repr=False)
-    """The descriptions of the metrics, shared by all runs of an experiment."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Pickle the facts as a constructor call, like the record."""
+        return Stored, _STORED_FIELDS(self)
+
+
+class Timing(NamedTuple):
+    """The facts that decide whether the times of runs can be compared."""
+
+    commands: tuple[float | None, ...] = ()
+    """Identifies the commands that timed the run's first and last steps."""
     further_steps: int = 0
     """Steps beyond the horizon that the run's times include; see `RunRow`."""
-    scales: Mapping[str, Fraction | None] = field(default_factory=dict, repr=False)
-    """The factors that convert stored series to the units of `metrics`, see `units.Scales`."""
-    caveats: Caveats = field(default=NO_CAVEATS, repr=False)
+    cost: float = 0.0
+    """The part of the run's `cost` that comes from time and memory."""
+
+
+NOT_STORED = Stored()
+NOT_TIMED = Timing()
+
+
+@dataclass(frozen=True, slots=True)
+class RunRecord:
+    """One observation: the settings and the seed of a run, and its results.
+
+    The defaults are those of a run in another program's table, which the ledger does not have.
+    """
+
+    run_id: str
+    label: str
+    metrics: RunMetrics
+    number: int = 0
+    """Key of the run's rows in the database; for another program's table, the number of its row."""
+
+    # The point
+    point_index: int = 0
+    point: dict[str, Any] = field(default_factory=dict)
+    """The swept values, by key."""
+    config: dict[str, Any] = field(default_factory=dict, repr=False)
+    origin: PointOrigin = field(default=NO_ORIGIN, repr=False)
+
+    # The random numbers
+    replicate: int = 0
+    seed: int = 0
+    seed_is_given: bool = field(default=False, repr=False)
+    """Whether `seed` is one of `experiment.seeds`, and not a root seed."""
+    model_seed: int | None = None
+    """The seed that the model has received or will receive."""
+    is_deterministic: bool = field(default=False, repr=False)
+    """Whether the run's experiment declares that the model uses no randomness."""
+    draw: int | None = None
+    """The number of the run's draw of the uncertain inputs, if there are any."""
+    drawn: Mapping[str, Any] | None = field(default=None, repr=False)
+    """The values of that draw, by key."""
+
+    # The result, beside the metrics
+    state: str = "finished"
+    error: str | None = None
+    steps: int = 0
+    horizon: int = 0
+    meanings: Meanings = field(default_factory=Meanings, repr=False)
+    """The descriptions of the metrics, shared by all runs of an experiment."""
     courses: Mapping[str, Course] = field(default_factory=dict, repr=False, compare=False)
     """The course of each metric that is the last value of a series.
 
     In a large experiment, only some runs have courses.
     """
-    draw: int | None = None
-    """The number of the run's draw of the uncertain inputs, if there are any."""
-    drawn: Mapping[str, Any] | None = field(default=None, repr=False)
-    """The values of that draw, by key."""
-    attempt: int = 1
-    """The attempt at this run that the experiment refers to."""
-    timed_by: tuple[float | None, ...] = field(default=(), repr=False, compare=False)
-    """Identifies the commands that timed the run's first and last steps."""
-    cost_of_resources: float = field(default=0.0, repr=False)
-    """The part of the run's `cost` that comes from time and memory."""
-    model_seed: int | None = None
-    """The seed that the model has received or will receive. None for another program's table."""
-    seed_is_given: bool = field(default=False, repr=False)
-    """Whether `seed` is one of `experiment.seeds`, and not a root seed."""
-    is_deterministic: bool = field(default=False, repr=False)
-    """Whether the run's experiment declares that the model uses no randomness."""
-    origin: PointOrigin = field(default=NO_ORIGIN, repr=False)
+    details: dict[str, Any] = field(default_factory=dict)
+    """The model's report on the run, see `Progress.details`."""
+    caveats: Caveats = field(default=NO_CAVEATS, repr=False)
+
+    stored: Stored = field(default=NOT_STORED, repr=False)
+    timing: Timing = field(default=NOT_TIMED, repr=False, compare=False)
 
     @property
     def last_held(self) -> int:
@@ -149,6 +179,7 @@ class RunRecord:
 
 
 _ALL_FIELDS = attrgetter(*(record_field.name for record_field in fields(RunRecord)))
+_STORED_FIELDS = attrgetter(*(stored_field.name for stored_field in fields(Stored)))
 
 
 @lru_cache(maxsize=256)

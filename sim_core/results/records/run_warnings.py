@@ -91,7 +91,7 @@ def are_copies(records: Sequence[RunRecord]) -> bool:
     omitted because of their units count as disagreeing.
     """
     finished = [record for record in records if record.state == State.FINISHED]
-    if replicates_differ(finished) or any(None in run.scales.values() for run in finished):
+    if replicates_differ(finished) or any(None in run.stored.scales.values() for run in finished):
         return False
     points = {record.label: record.metrics for record in finished}
     values = (

@@ -71,7 +71,7 @@ def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
     first = 0
     n_values = 0
     for end, record in enumerate(records, 1):
-        n_values += max(record.ledger_rows, VALUES_PER_STEP * record.steps)
+        n_values += max(record.stored.ledger_rows, VALUES_PER_STEP * record.steps)
         if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(records)):
             yield records[first:end]
             first = end
@@ -94,7 +94,7 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     n_rows = 0
     for run, series in _with_empty_runs(read_series(ledger, horizons), records):
         complete = with_zero_counts(series, records[run].details)
-        for name, values in converted_series(complete, records[run].scales).items():
+        for name, values in converted_series(complete, records[run].stored.scales).items():
             _filled_up(buffers.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
         numbers.append(run)
         lengths.append(max(map(len, complete.values()), default=0))

@@ -47,7 +47,7 @@ def series_of(
     ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
 ) -> Iterator[tuple[RunRecord, Series]]:
     """Yield each run of one experiment with the series in `names`, or with all its series."""
-    n_values = max((max(run.ledger_rows, run.steps) for run in records), default=0)
+    n_values = max((max(run.stored.ledger_rows, run.steps) for run in records), default=0)
     n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // max(n_values, 1)))
     for first in range(0, len(records), n_runs):
         part = records[first : first + n_runs]
@@ -76,7 +76,7 @@ def series_of(
             selected = {
                 name: values for name, values in series.items() if names is None or name in names
             }
-            yield record, converted_series(selected, record.scales)
+            yield record, converted_series(selected, record.stored.scales)
 
 
 def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str]:

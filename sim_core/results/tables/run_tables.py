@@ -74,7 +74,7 @@ class RunTables:
             if name in run_tables:
                 final = name.removesuffix("agents") + FINAL_AGENTS
                 key = final if at_end and final in run_tables else name
-                folder = files.of(run.run_id, run.horizon, run.attempt)
+                folder = files.of(run.run_id, run.horizon, run.stored.attempt)
                 self.parts.append(
                     Part(run, StoredFile(folder, table_file(key, run_tables)), run_tables[key])
                 )

@@ -101,7 +101,7 @@ class Content:
     @cached_property
     def digest(self) -> str:
         """A hash of the content, used to find a published run that is up to date."""
-        heads = ([r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records)
+        heads = ([r.run_id, r.state, r.horizon, r.stored.ledger_head] for r in self.records)
         shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
         return content_hash_in_parts([heads, for_json(shown)])
 
@@ -123,11 +123,13 @@ class Content:
     @property
     def end_ms(self) -> int:
         """An end time chosen so that MLflow's duration is the total wall time of the replicates."""
-        return self.start_ms + math.ceil(1e3 * sum(r.wall_seconds for r in self.records))
+        return self.start_ms + math.ceil(1e3 * sum(r.stored.wall_seconds for r in self.records))
 
 
 def _start_ms(records: Sequence[RunRecord]) -> int:
-    return round(1e3 * min((r.claimed_at for r in records if r.claimed_at), default=0))
+    return round(
+        1e3 * min((r.stored.claimed_at for r in records if r.stored.claimed_at), default=0)
+    )
 
 
 def contents_of(

@@ -72,7 +72,7 @@ def describe_experiment(outcome: Outcome, pages: Mapping[str, str] | None = None
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
     if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.results.records):
         text += " In curves, runs that stopped early keep their final value."
-    is_long = any(max(r.steps, r.ledger_rows) > FEWER_ROWS for r in outcome.results.records)
+    is_long = any(max(r.steps, r.stored.ledger_rows) > FEWER_ROWS for r in outcome.results.records)
     if is_long and outcome.conclusion.is_sample:
         text += f" {SPANS}"
     figure = outcome.figure

@@ -8,8 +8,10 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout, suppress
+from dataclasses import asdict, fields
 from io import StringIO
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 import pytest
@@ -93,9 +95,20 @@ def run_inline(
     return listener.outcome
 
 
+def runs_with_work(outcome: Outcome) -> list[SimpleNamespace]:
+    """Return the fields of each run's record, together with those of the command's work on it."""
+    return [
+        SimpleNamespace(
+            **{each.name: getattr(record, each.name) for each in fields(record)},
+            **asdict(outcome.effort.on(record.run_id)),
+        )
+        for record in outcome.results.records
+    ]
+
+
 def heads(outcome: Outcome) -> dict[str, str]:
     """Return the ledger head of each run, by run key."""
-    return {record.run_id: record.ledger_head for record in outcome.results.records}
+    return {record.run_id: record.stored.ledger_head for record in outcome.results.records}
 
 
 def ledger_rows(workspace: Path) -> dict[str, list[Any]]:

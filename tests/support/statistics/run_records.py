@@ -18,23 +18,12 @@ def record(label: str, replicate: int, metrics: dict[str, Any], **changes: Any) 
     """Return a finished run of a point."""
     fields: dict[str, Any] = {
         "run_id": f"{label}{replicate}",
-        "number": 0,
-        "point_index": 0,
         "label": label,
-        "point": {},
         "replicate": replicate,
         "seed": 1,
-        "state": "finished",
         "steps": 1,
-        "steps_executed": 1,
-        "resumed_from_step": 0,
         "horizon": 1,
-        "ledger_head": None,
-        "ledger_rows": 0,
         "metrics": metrics,
-        "wall_seconds": 1.0,
-        "claimed_at": 0.0,
-        "config": {},
         "meanings": NETWORK,
     }
     return RunRecord(**(fields | changes))

@@ -12,7 +12,7 @@ import pandas as pd
 import pytest
 
 from quorumlab.sim_core.errors import ExperimentConflict
-from tests.support.commands.inline import call, heads, run_inline
+from tests.support.commands.inline import call, heads, run_inline, runs_with_work
 from tests.support.ledger.ledger_tools import rechain
 
 NAMED = (
@@ -58,7 +58,7 @@ def test_experiment_grows_by_replicates_points_and_steps(tmp_path: Path) -> None
     argv += ("+points.flipped=['adversary=flipper']",)
     wider = run_inline(tmp_path, *argv)
     assert (wider.counts["reused"], wider.counts["finished"]) == (6, 9)
-    longer = run_inline(tmp_path, *argv, "simulation.steps=40").results.records
+    longer = runs_with_work(run_inline(tmp_path, *argv, "simulation.steps=40"))
     assert {(r.resumed_from_step, r.steps_executed) for r in longer} == {(30, 10)}
 
 
@@ -82,7 +82,7 @@ def test_more_detail_needs_the_runs_again_and_is_kept(tmp_path: Path) -> None:
     assert many.counts["reused"] == 0
     assert heads(few) == heads(many)
     assert run_inline(tmp_path, *NAMED).counts["reused"] == 4
-    longer = run_inline(tmp_path, *NAMED, "simulation.steps=40").results.records
+    longer = runs_with_work(run_inline(tmp_path, *NAMED, "simulation.steps=40"))
     assert {r.steps_executed for r in longer} == {10}
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database:
         ((last,),) = database.execute("SELECT max(step) FROM alert")

@@ -11,7 +11,7 @@ from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.tasks.execution import schedule
-from tests.support.commands.inline import FORKED, ledger_rows, run_inline
+from tests.support.commands.inline import FORKED, ledger_rows, run_inline, runs_with_work
 
 
 def planned(*overrides: str, multirun: bool = False) -> Plan:
@@ -30,7 +30,7 @@ def test_forked_experiment_leaves_the_ledger_of_one_without_forks(
     expected = ledger_rows(tmp_path / "alone")
     assert all(expected.values()), "every table has rows"
     assert ledger_rows(tmp_path / "forked") == expected
-    assert sorted(r.steps_shared for r in forked.results.records) == [0, 0, 16, 16, 16, 16]
+    assert sorted(r.steps_shared for r in runs_with_work(forked)) == [0, 0, 16, 16, 16, 16]
     summary = json.loads((tmp_path / "forked/experiments/forked/summary.json").read_text())
     assert {run["steps_executed"] + run["steps_shared"] for run in summary["runs"]} == {24}
 

@@ -9,7 +9,7 @@ import pytest
 
 from quorumlab import load
 from quorumlab.sim_core.model_interface import registry
-from tests.support.commands.inline import call, heads, run_inline
+from tests.support.commands.inline import call, heads, run_inline, runs_with_work
 from tests.support.docs.pages import ROOT
 from tests.unit.flows.conftest import PAGES, Show
 
@@ -52,7 +52,7 @@ def test_heads_depend_neither_on_company_nor_on_interruptions(tmp_path: Path) ->
     run_inline(tmp_path / "grown", *WALKS, "simulation.steps=11", "experiment.replicates=3")
     grown = run_inline(tmp_path / "grown", *WALKS, "simulation.steps=30")
     assert heads(grown) == heads(whole)
-    assert [r.resumed_from_step for r in grown.results.records] == [11] * 3 + [0] * 5
+    assert [r.resumed_from_step for r in runs_with_work(grown)] == [11] * 3 + [0] * 5
 
 
 def test_wrong_settings_are_named(tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.commands.inline import OutcomeListener, call
+from tests.support.commands.inline import OutcomeListener, call, runs_with_work
 from tests.support.commands.projects import run, write
 from tests.support.own_models.large_states import FIELD, PROGRAM, field_by_hand
 
@@ -21,7 +21,7 @@ def models(project):
 
 def record(steps, *more, model="m.py:Field", listener=None):
     settings = ("checkpoint.every=4", "experiment.name=a", f"simulation.steps={steps}")
-    return run(model, *settings, *more, listener=listener).results.records[0]
+    return runs_with_work(run(model, *settings, *more, listener=listener))[0]
 
 
 def files():

@@ -13,7 +13,7 @@ import pytest
 from quorumlab.sim_core.model_process.generators import derived_seed
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_models.process.request import seed_of
-from tests.support.commands.inline import OutcomeListener, call, heads
+from tests.support.commands.inline import OutcomeListener, call, heads, runs_with_work
 from tests.support.commands.projects import command, first_run, run, write
 from tests.support.own_models.killed_models import check_resumes
 
@@ -71,7 +71,7 @@ def extended(*overrides):
     run("m.py:M", *EVERY, "simulation.steps=10", *overrides)
     outcome = run("m.py:M", *EVERY, "simulation.steps=20", "validation.mode=strict", *overrides)
     assert outcome.state == "finished", outcome.results.records[0].error
-    return outcome.results.records[0]
+    return runs_with_work(outcome)[0]
 
 
 LATE = "; self.x += {} if self.day == 20 else 0"
@@ -232,7 +232,7 @@ def test_steps_that_will_be_repeated_do_not_count_as_done(since, options, done):
 def test_run_that_starts_over_and_fails_has_not_resumed():
     model(step="assert self.day < 12")
     run("m.py:M", *EVERY, "simulation.steps=10")
-    (record,) = run("m.py:M", "simulation.steps=20", "checkpoints=false").results.records
+    (record,) = runs_with_work(run("m.py:M", "simulation.steps=20", "checkpoints=false"))
     assert (record.state, record.resumed_from_step) == ("failed", 0)
 
 

@@ -19,6 +19,7 @@ from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.results.means.intervals import point_intervals
 from quorumlab.sim_core.results.records.courses import course_of
+from quorumlab.sim_core.results.records.record import Timing
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.report.page import ReportData, write_report
@@ -210,7 +211,8 @@ def test_caution_is_given_once():
     values = np.random.default_rng(0).normal([[10], [20], [30]], 1, (3, 10))
     runs = [run for label, x in zip("abc", values, strict=True) for run in records(label, x=x)]
     runs = [
-        replace(run, metrics={"wall_seconds": run.metrics["x"]}, further_steps=1) for run in runs
+        replace(run, metrics={"wall_seconds": run.metrics["x"]}, timing=Timing(further_steps=1))
+        for run in runs
     ]
     report = compare(runs, "abc", Question(metrics=("wall_seconds",)))
     first, *later = answer_of(report).texts

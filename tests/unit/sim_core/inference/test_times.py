@@ -10,6 +10,7 @@ from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.means.intervals import point_intervals
+from quorumlab.sim_core.results.records.record import Stored, Timing
 from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from tests.support.commands.inline import run_inline
@@ -27,10 +28,9 @@ def timed(label, seconds, size=1, y=0, commands=None):
             n,
             dict.fromkeys(RESOURCES, t) | {"y": y + n, "cost": y + n + t},
             point={"k": label},
-            ledger_head="0",
+            stored=Stored(ledger_head="0"),
             meanings=PRICED,
-            cost_of_resources=t,
-            timed_by=commands and commands[n],
+            timing=Timing(commands and commands[n], cost=t),
         )
         for n, t in enumerate(np.repeat(seconds, size).tolist())
     ]
@@ -72,7 +72,7 @@ def test_cost_keeps_a_difference_that_its_times_cannot_explain():
 
 def test_rounded_times_in_a_table_are_no_batch():
     runs = timed("a", [2.0, 3.0], 5) + timed("b", [5.0, 7.0], 5)
-    assert compared([replace(r, ledger_head=None) for r in runs]).comparisons[0].found.n == 10
+    assert compared([replace(r, stored=Stored()) for r in runs]).comparisons[0].found.n == 10
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 from quorumlab import ModelSettings, StepModel, load
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
 from quorumlab.sim_core.model_interface import registry
-from tests.support.commands.inline import heads, run_inline
+from tests.support.commands.inline import heads, run_inline, runs_with_work
 
 TANK = ("model=tank", "experiment.name=e", "experiment.replicates=2", "experiment.seed=7")
 
@@ -62,7 +62,7 @@ def test_resumed_runs_equal_a_plain_loop(tmp_path, tank):
     whole = run_inline(tmp_path / "whole", *settings, "simulation.steps=9")
     run_inline(tmp_path, *settings, "simulation.steps=4", "checkpoint.every=3")
     resumed = run_inline(tmp_path, *settings, "simulation.steps=9", "checkpoint.every=3")
-    assert [run.resumed_from_step for run in resumed.results.records] == [4, 4]
+    assert [run.resumed_from_step for run in runs_with_work(resumed)] == [4, 4]
     assert heads(resumed) == heads(whole)
     steps = load("e", workspace=tmp_path).steps
     for run in resumed.results.records:

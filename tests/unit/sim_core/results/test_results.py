@@ -47,11 +47,15 @@ def test_records_have_the_state_and_results_of_each_run(
     assert [r.run_id for r in found] == [spec.run_key for spec in specs]
     for one, spec in zip(found[:2], specs[:2], strict=True):
         last = list(simulate(spec))[-1]
-        assert one.ledger_head == last.head.hex()
+        assert one.stored.ledger_head == last.head.hex()
         assert one.metrics.items() >= last.metrics.items()
-        assert one.ledger_rows == ledger.row_counts({one.number: 12})[one.number]
-        assert one.metrics["steps_per_minute"] == pytest.approx(720 / one.wall_seconds)
-    assert (found[2].metrics, found[2].ledger_head, found[2].ledger_rows) == ({}, None, 0)
+        assert one.stored.ledger_rows == ledger.row_counts({one.number: 12})[one.number]
+        assert one.metrics["steps_per_minute"] == pytest.approx(720 / one.stored.wall_seconds)
+    assert (found[2].metrics, found[2].stored.ledger_head, found[2].stored.ledger_rows) == (
+        {},
+        None,
+        0,
+    )
 
 
 def test_longer_run_has_the_results_of_the_horizon_asked_for(
@@ -64,7 +68,7 @@ def test_longer_run_has_the_results_of_the_horizon_asked_for(
     execute(ledger, short, "short")
     (one,) = run_records(ledger, "short", ["a"], [{}])
     assert (one.steps, one.horizon, one.state) == (5, 5, "finished")
-    assert one.ledger_head == list(simulate(short))[-1].head.hex()
+    assert one.stored.ledger_head == list(simulate(short))[-1].head.hex()
     assert len(steps_frame(ledger, [one])) == 5
 
 

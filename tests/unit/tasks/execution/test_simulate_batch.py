@@ -15,7 +15,7 @@ import pytest
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.model_interface import registry
-from quorumlab.sim_core.results.stored_runs import Execution
+from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.worker import watch
 from quorumlab.sim_core.runs.worker.batch import Attachment, Item, Job, RunError, simulate_jobs

@@ -40,7 +40,6 @@ def make_records(points: Mapping[str, Mapping[str, Any]]) -> list[RunRecord]:
     return [
         RunRecord(
             run_id=f"{index}-{replicate}",
-            number=0,
             point_index=index,
             label=label,
             point=dict(point),
@@ -48,19 +47,13 @@ def make_records(points: Mapping[str, Mapping[str, Any]]) -> list[RunRecord]:
             seed=1,
             state="finished",
             steps=N_STEPS,
-            steps_executed=N_STEPS,
-            resumed_from_step=0,
             horizon=N_STEPS,
-            ledger_head="",
-            ledger_rows=0,
             metrics={
                 "f1": 0.9 - 0.1 * (index % 5) + noise[index, replicate],
                 "precision": None,
                 "true_confirmations": 1.0,
                 "false_confirmations": 1.0,
             },
-            wall_seconds=0.0,
-            claimed_at=0.0,
             config=dict(point),
             meanings=NETWORK,
         )

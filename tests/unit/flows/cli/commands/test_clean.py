@@ -29,7 +29,7 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.report.result_folder import ResultFolder
 from tests.support.commands.direct import run_experiment
-from tests.support.commands.inline import call, run_inline
+from tests.support.commands.inline import call, run_inline, runs_with_work
 
 STEPS = 30
 HOUR = 3_600
@@ -123,7 +123,7 @@ def test_cleaned_workspace_verifies_replays_and_resumes(folder: Path) -> None:
         assert [verify_run(ledger, row) for row in ledger.runs_of("small")] == [None, None]
     assert call("replay", next(iter(before))[:12], "--workspace", str(folder)).code == 0
     longer = run_inline(folder, *SMALL, "simulation.steps=40")
-    assert {record.resumed_from_step for record in longer.results.records} == {STEPS}
+    assert {record.resumed_from_step for record in runs_with_work(longer)} == {STEPS}
     assert heads(folder) == expected_heads("simulation.steps=40")
 
 
@@ -135,7 +135,7 @@ def test_interrupted_run_goes_on_after_a_clean_up(folder: Path) -> None:
         newest = CheckpointFolder(folder / "checkpoints").read(claim.checkpoints[0])
         ledger.commit(claim, next(simulate(spec, newest)))
     clean(folder)
-    found = run_inline(folder, *longer).results.records
+    found = runs_with_work(run_inline(folder, *longer))
     assert sorted(record.resumed_from_step for record in found) == [STEPS, 40]
     assert heads(folder) == expected_heads("simulation.steps=50")
 

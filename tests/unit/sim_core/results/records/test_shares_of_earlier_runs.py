@@ -6,12 +6,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 
 
 def run(metrics, **details):
-    numbers = dict.fromkeys(("number", "point_index", "replicate", "seed", "ledger_rows"), 0)
-    steps = dict.fromkeys(("steps", "steps_executed", "resumed_from_step", "horizon"), 1)
-    times = {"wall_seconds": 0.0, "claimed_at": 0.0}
-    names = {"run_id": "a", "label": "base", "state": "finished", "ledger_head": None}
-    fields = numbers | steps | times | names
-    return RunRecord(**fields, point={}, config={}, metrics={"n": 1.0} | metrics, details=details)
+    return RunRecord("a", "base", {"n": 1.0} | metrics, steps=1, horizon=1, details=details)
 
 
 def shares(runs, name):
