@@ -14,6 +14,8 @@ from quorumlab.tasks.session import Session
 def compare_points(session: Session, outcome: Outcome, search: object = None) -> Outcome:
     """Compute the findings with the study's method, and return a copy of `outcome` with them.
 
+    The results of the copy also have the outcomes that were chosen for the answer.
+
     `search` is ignored, because the configuration determines whether the study is a search.
     """
     del search
@@ -21,5 +23,7 @@ def compare_points(session: Session, outcome: Outcome, search: object = None) ->
         experiment = session.experiment()  # read it again: another command may have changed it
         experiment.state = outcome.state
         experiment.points = outcome.results.point_descriptions
-        history = History(session.ledger, experiment, outcome.results)
-        return replace(outcome, conclusion=findings_of(method_of(session.config), history))
+        method = method_of(session.config)
+        results = method.with_outcomes(outcome.results)
+        conclusion = findings_of(method, History(session.ledger, experiment, results))
+        return replace(outcome, results=results, conclusion=conclusion)

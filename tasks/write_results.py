@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from functools import partial
@@ -21,7 +21,6 @@ from quorumlab.sim_core.answers.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
 from quorumlab.sim_core.ledger.earlier.result_files import keep_first_optimisation
-from quorumlab.sim_core.results.frame import runs_frame
 from quorumlab.sim_core.results.records.metric_columns import as_dict
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.series.steps import StepsOf, steps_in_parts
@@ -270,7 +269,7 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     steps = session.folder / STEPS
     records = outcome.results.records
     with writing_whole(runs) as file:
-        runs_frame(records).to_parquet(file, index=False)
+        outcome.results.runs.to_parquet(file, index=False)
     write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
     return [runs, steps]
 
@@ -305,13 +304,16 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
     utilisation = outcome.effort.utilisation
     mlflow_runs = {record.label: record.stored.mlflow_run_id for record in results.records}
+    names = set(results.names)
     points = (
         {
             "label": label,
             "point": point["values"],
             "n": max((interval.n for interval in intervals.values()), default=0),
             "mlflow_run_id": mlflow_runs.get(label),
-            "metrics": {name: vars(interval) for name, interval in intervals.items()},
+            "metrics": {
+                name: vars(interval) for name, interval in intervals.items() if name in names
+            },
             "until": None,
             **outcome.conclusion.of_points.get(label, {}),
         }
@@ -333,7 +335,9 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "operations": {name: asdict(figures) for name, figures in operations.items()},
         "warnings": outcome.warnings,
         "issues": session.telemetry.issues,
-        "runs": (_summary_entry(run, outcome.effort.on(run.run_id)) for run in results.records),
+        "runs": (
+            _summary_entry(run, outcome.effort.on(run.run_id), names) for run in results.records
+        ),
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
         "best": comparison.best if comparison else {},
@@ -349,7 +353,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     write_json(session.folder / SUMMARY, summary)
 
 
-def _summary_entry(run: RunRecord, execution: Execution) -> dict[str, Any]:
+def _summary_entry(run: RunRecord, execution: Execution, names: Container[str]) -> dict[str, Any]:
     return {
         "run_id": run.run_id,
         "label": run.label,
@@ -363,7 +367,7 @@ def _summary_entry(run: RunRecord, execution: Execution) -> dict[str, Any]:
         "horizon": run.horizon,
         "ledger_head": run.stored.ledger_head,
         "ledger_rows": run.stored.ledger_rows,
-        "metrics": as_dict(run.metrics),
+        "metrics": {name: value for name, value in as_dict(run.metrics).items() if name in names},
         "wall_seconds": run.stored.wall_seconds,
         "mlflow_run_id": run.stored.mlflow_run_id,
         "error": run.error,

@@ -53,7 +53,7 @@ from quorumlab.sim_core.ledger.checks.verify import verify_runs
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.conclusion import stored_findings
+from quorumlab.sim_core.methods.conclusion import stored_findings, stored_results
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.same_run import Agreement
@@ -191,9 +191,13 @@ def _unpack(archive: ZipFile, folder: Path) -> None:
 def _find_faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
     """Yield a message for each broken hash chain and for each mismatch with `runs.parquet`."""
     name = experiment.name
-    for broken in verify_runs(ledger, ledger.runs_of(name)).values():
+    broken_runs = verify_runs(ledger, ledger.runs_of(name)).values()
+    for broken in broken_runs:
         yield f"{name}, run {broken.run_key[:12]}, step {broken.step}: {broken.message}"
-    runs = collect_results(ledger, name, with_series=False).runs
+    if broken_runs:  # outcomes are computed from the series, which may be unreadable
+        runs = collect_results(ledger, name, with_series=False).runs
+    else:
+        runs = stored_results(ledger, experiment).runs
     file = Workspace(ledger.workspace).experiment(name) / "runs.parquet"
     if not file.exists():
         return

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
@@ -20,7 +19,6 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.conclusion import findings_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.results.frame import runs_frame
 from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.points.slices import NO_SLICES, Where, conditions_of
@@ -97,10 +95,9 @@ def load(
         >>> results.state, results.runs["max(queue)"].size
         ('finished', 30)
     """
-    import pandas as pd
-
-    from quorumlab.sim_core.results.views.plain_tables import (
-        steps_with_plain_names,  # imports pandas
+    from quorumlab.sim_core.results.views.plain_tables import (  # imports pandas
+        points_frame,
+        steps_with_plain_names,
     )
 
     with opened(chosen_workspace(workspace)) as (opened_workspace, ledger):
@@ -109,6 +106,7 @@ def load(
         config = readable_config(experiment)
         results = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, results.records, metrics)
+        results = method_of(for_reading(config)).with_outcomes(results)  # of all slices
         history = History(ledger, experiment, results)
         if where is not None:
             results = results.within(_validated_where(where, config))
@@ -126,19 +124,14 @@ def load(
         # which may be deleted in the meantime.
         if not method.traits.is_sample:
             conclude()
-        points = [
-            {"label": label, "metric": metric, **asdict(interval)}
-            for label, intervals in zip(results.labels, results.points, strict=True)
-            for metric, interval in intervals.items()
-        ]
         return Results(
             name,
             experiment.state,
             opened_workspace.experiment(name),
             config,
-            runs_frame(results.records),
+            results.runs,
             steps_with_plain_names(results.steps, results.records),  # read while the ledger is open
-            pd.DataFrame(points),
+            points_frame(results),
             results,
             conclude,
             history,

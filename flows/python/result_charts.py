@@ -132,7 +132,7 @@ class ResultCharts:
         return figure_of(tables, self._project, keeps_changes=True, given=given)
 
     def _metrics(self) -> list[str]:
-        return metric_names((self._conclude().outcomes or self._results).records)
+        return self._results.names
 
     def _drawn(self, figure: Figure) -> alt.TopLevelMixin:
         """Return the chart that a figure describes."""
@@ -194,7 +194,7 @@ class ResultCharts:
 
         kind, _, metric = name.partition("_")
         views = self._conclude().views
-        if views is None or metric not in metric_names(self._results.records):
+        if views is None or metric not in self._results.names:
             return None
         layout = views().layout
         kinds = ["factors", *(["over", "map"][: len(layout.factors)] if layout.is_grid else [])]

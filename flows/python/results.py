@@ -20,7 +20,7 @@ from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
-from quorumlab.sim_core.methods.choice import for_reading, method_of, questions_of
+from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.results.means.survivors import on_lost_runs, runs_of_whole_points
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
@@ -70,12 +70,12 @@ class Results(RunData, ResultCharts):
     """The configuration of the experiment."""
     runs: pd.DataFrame = field(repr=False)
     """A row for each run: the label and values of its point, its replicate number, its state, its
-    latest hash in the ledger, and its metrics."""
+    latest hash in the ledger, its metrics, and the outcomes of the answer."""
     steps: pd.DataFrame = field(repr=False)
     """A row for each run and step. The last columns contain the swept parameters again, under their
     names without the prefix `parameters.`."""
     points: pd.DataFrame = field(repr=False)
-    """A row for each point and metric, with the number of runs, the mean, its 95 % confidence
+    """A row for each point and metric or outcome, with the number of runs, the mean, its 95 % confidence
     interval and the standard deviation. A point with a failed run has only the number."""
     _results: ExperimentResults = field(repr=False)
     _conclude: Callable[[], Findings] = field(repr=False)
@@ -112,8 +112,7 @@ class Results(RunData, ResultCharts):
         """
         from quorumlab.sim_core.results.views.plain_tables import means_frame
 
-        has_answer = method_of(for_reading(self.config)).traits.is_sample
-        return means_frame(self._results, self._conclude().outcomes if has_answer else None)
+        return means_frame(self._results)
 
     @property
     def warnings(self) -> list[str]:
@@ -486,7 +485,7 @@ class Results(RunData, ResultCharts):
             alpha=alpha or question.alpha,
             tradeoff=None if metrics else question.tradeoff,
         )
-        history = self._history
+        history = self._history.as_reported()  # the question chooses its own outcomes
         if directed(metrics).keys() - metric_names(history.records):
             with opened(self.folder.parents[1]) as (_, ledger):
                 history = history.with_records(with_expressions(ledger, history.records, metrics))

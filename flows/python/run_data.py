@@ -32,7 +32,8 @@ class RunData:
         swept parameter, the parameter's column is named `parameters.NAME`.
 
         The last columns are `part`, if the study has parts, and the results that the model has not
-        collected itself, such as named outcomes and the results of reporters.
+        collected itself, such as the results of reporters, named outcomes, and the outcomes that
+        quorumlab chose for the answer.
 
         Examples:
             >>> load("tills").to_frame().groupby("tills")["wait"].count().to_dict()
@@ -40,7 +41,7 @@ class RunData:
         """
         from quorumlab.sim_core.results.views.plain_tables import rows_frame
 
-        return rows_frame(self.folder.parents[1], self._results.records)
+        return rows_frame(self.folder.parents[1], self._results)
 
     def table(
         self,

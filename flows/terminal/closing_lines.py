@@ -34,7 +34,7 @@ from quorumlab.tasks.session import REPORT, Session
 
 def unreported_metrics(outcome: Outcome, session: Session) -> Iterator[str]:
     """Yield a warning for each metric that the user has described but that no run has reported."""
-    reported = metric_names(outcome.results.records)
+    reported = outcome.results.reported.names
     described = getattr(session.config, "metrics", None)
     if reported and isinstance(described, dict):
         is_open = described.keys() - {*reported}

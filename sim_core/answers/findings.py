@@ -35,7 +35,6 @@ from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.sections import Section
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.settings.prose import Sentence
 from quorumlab.sim_core.text.doubts import Doubt
@@ -104,9 +103,6 @@ class Findings:
     """The first chart as a table, for outputs without pictures. It replaces the first of the `overview`."""
     views: Callable[[], Views] | None = None
     """Makes the charts whose metric and axes the reader chooses."""
-    outcomes: ExperimentResults | None = None
-    """The runs and the means of the points with the outcomes that the answer is about, named or chosen.
-    Every output that shows numbers of points reads them here. None if the metrics stand for themselves."""
     figure_files: Sequence[str] = ()
     """The pictures of the figures that the study names."""
     shapes: Callable[[], ReportTable | None] | None = None

@@ -57,8 +57,8 @@ def source_of(
     """Return the source of an experiment's figures: its runs with their outcomes.
 
     Args:
-        found: The findings, which provide the sweep and the outcomes.
-        results: The results to use if the findings have no outcomes.
+        found: The findings, which provide the sweep.
+        results: The results, with their outcomes.
         ledger: The ledger that stores the runs.
         config: The configuration of the study.
         steps_of: The reader of the runs' steps.
@@ -66,10 +66,9 @@ def source_of(
     from quorumlab.sim_core.figures.tables.source import Source  # slow
 
     sweep = found.comparison.sweep if found.comparison else None
-    outcomes = found.outcomes or results
-    means = dict(zip(outcomes.labels, outcomes.points, strict=True))
+    means = dict(zip(results.labels, results.points, strict=True))
     time = config.output.time
-    return Source(outcomes.records, sweep, ledger, steps_of, time, config.has_bands, means)
+    return Source(results.records, sweep, ledger, steps_of, time, config.has_bands, means)
 
 
 def with_figures(
@@ -83,9 +82,7 @@ def with_figures(
         ledger: The ledger, from which the names of series are read.
         config: The configuration, with the figures and titles.
     """
-    found = replace(
-        found, warnings=(*found.warnings, *_title_doubts(found, results, ledger, config))
-    )
+    found = replace(found, warnings=(*found.warnings, *_title_doubts(results, ledger, config)))
     figures = config.named_figures
     if not figures:
         return found
@@ -94,11 +91,11 @@ def with_figures(
 
 
 def _title_doubts(
-    findings: Findings, results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
+    results: ExperimentResults, ledger: Ledger, config: ExperimentConfig
 ) -> list[Doubt]:
     if not has_titles(config):
         return []
-    runs = (findings.outcomes or results).records
+    runs = results.records
     finished = list({run.label: run for run in runs if run.state == State.FINISHED}.values())
     if not finished:
         return []

@@ -12,10 +12,11 @@ them and stores the results. The engine never asks which kind of study it is run
 3. `next_round(so_far)`, whenever all runs so far have ended, until it asks for nothing new
    (`tasks.execution.rounds`).
 4. `is_complete(so_far)`, to decide whether the experiment has finished (`tasks.read_results`).
-5. `conclude(so_far)`, whose `Findings` become the terminal's answer, the report and all other outputs.
+5. `with_outcomes(results)`, which may add outcomes such as a peak to the results of all outputs.
+6. `conclude(so_far)`, whose `Findings` become the terminal's answer, the report and all other outputs.
 
 A command may be killed after any run, and `resume` then makes a new object. So `next_round` must follow
-from the configuration and the history alone. Steps 4 and 5 also serve commands that only read results,
+from the configuration and the history alone. Steps 4 to 6 also serve commands that only read results,
 so they must work without the model.
 
 This complete kind of study doubles a parameter until the queue is longer than 100:
@@ -51,6 +52,7 @@ from typing import Any
 
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.methods.history import History, Round
+from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.plan import Point, result_relevant
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings import ExperimentConfig
@@ -124,6 +126,10 @@ class Method(ABC):
         """Return whether the study has asked for all its runs."""
         asked = self.next_round(so_far)
         return asked is None or not so_far.lacks(asked)
+
+    def with_outcomes(self, results: ExperimentResults) -> ExperimentResults:
+        """Return the results that the answer and all outputs are about. By default, nothing is added."""
+        return results
 
     @abstractmethod
     def conclude(self, so_far: History) -> Findings:

@@ -22,7 +22,10 @@ NO_FIT = "no-fit"
 
 
 def findings_of(method: Method, so_far: History) -> Findings:
-    """Return what a method concludes, with the warnings of the runs and of their inputs."""
+    """Return what a method concludes, with the warnings of the runs and of their inputs.
+
+    The results in `so_far` have passed through `Method.with_outcomes`.
+    """
     found = method.conclude(so_far)
     name = so_far.name
     warnings = [*warnings_of_runs(method, so_far.results), *found.warnings]
@@ -43,10 +46,17 @@ def warnings_of_runs(method: Method, results: ExperimentResults) -> Sequence[Dou
     return results.doubts
 
 
+def stored_results(ledger: Ledger, experiment: Experiment) -> ExperimentResults:
+    """Return the results of an experiment in the ledger, with the outcomes of its answer."""
+    method = method_of(for_reading(readable_config(experiment)))
+    results = collect_results(ledger, experiment.name, with_series=method.traits.is_sample)
+    return method.with_outcomes(results)
+
+
 def stored_findings(ledger: Ledger, experiment: Experiment) -> tuple[Findings, ExperimentResults]:
     """Return the findings and the results of an experiment in the ledger. The model is not needed."""
     method = method_of(for_reading(readable_config(experiment)))
-    results = collect_results(ledger, experiment.name, with_series=method.traits.is_sample)
+    results = stored_results(ledger, experiment)
     return findings_of(method, History(ledger, experiment, results)), results
 
 

@@ -82,8 +82,7 @@ class History:
         found = self._given or collect_results(self.ledger, self.name, with_series=False)
         if all(record.state != State.QUARANTINED for record in found.records):
             return found
-        records = list(map(_without_invalid_values, found.records))
-        return ExperimentResults(records, found.point_descriptions, self.ledger)
+        return found.with_each_run(_without_invalid_values)
 
     @property
     def records(self) -> list[RunRecord]:
@@ -104,6 +103,10 @@ class History:
     def with_outcomes(self) -> History:
         """Return the history for an answer, in which each metric has the outcomes that suit it."""
         return History(self.ledger, self.experiment, self.results.with_outcomes())
+
+    def as_reported(self) -> History:
+        """Return the history before the choice of outcomes."""
+        return History(self.ledger, self.experiment, self.results.reported)
 
     def within(self, where: Where) -> History:
         """Return the history of the points in a slice. See `ExperimentResults.within`."""

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from operator import is_
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.results.frame import runs_frame
+from quorumlab.sim_core.results.frame import Frame, result_names
 from quorumlab.sim_core.results.means.intervals import (
     Interval,
     point_intervals,
@@ -38,6 +39,7 @@ class ExperimentResults:
         point_descriptions: list[dict[str, Any]],
         ledger: Ledger,
         points: list[dict[str, Interval]] | None = None,
+        reported: ExperimentResults | None = None,
     ) -> None:
         """Create the results of an experiment.
 
@@ -46,22 +48,42 @@ class ExperimentResults:
             point_descriptions: The label and values of each point.
             ledger: The ledger, from which steps are read on demand.
             points: The intervals of each point, if already known. By default, they are computed.
+            reported: The same results before their outcomes were chosen, if that has happened.
         """
         self.records = records
         self.point_descriptions = point_descriptions
         self._ledger = ledger
+        self._reported = reported
         self.points = points or point_intervals(records, self.labels)
         self.meanings = meanings_of(records)
 
+    @property
+    def reported(self) -> ExperimentResults:
+        """The results before the choice of outcomes, for a question that makes a choice of its own.
+
+        They have the metrics that the model has reported, and those that the user has named.
+        """
+        return self._reported or self
+
     def with_outcomes(self) -> ExperimentResults:
         """Return the results for an answer, in which each metric has the outcomes that suit it."""
+        if self._reported:
+            return self
         records = with_stored_outcomes(self._ledger, self.records)
+        if all(map(is_, records, self.records)):
+            return self
         added = point_intervals(records, self.labels, meanings_of(records).added)
         points = [
             intervals | added_intervals
             for intervals, added_intervals in zip(self.points, added, strict=True)
         ]
-        return ExperimentResults(records, self.point_descriptions, self._ledger, points)
+        return ExperimentResults(records, self.point_descriptions, self._ledger, points, self)
+
+    def with_each_run(self, change: Callable[[RunRecord], RunRecord]) -> ExperimentResults:
+        """Return the results after a change to each run, with new means."""
+        records = list(map(change, self.records))
+        reported = self._reported and self._reported.with_each_run(change)
+        return ExperimentResults(records, self.point_descriptions, self._ledger, reported=reported)
 
     def within(self, where: Where) -> ExperimentResults:
         """Return the results of the points in a slice, with the points renumbered.
@@ -79,6 +101,7 @@ class ExperimentResults:
             [self.point_descriptions[index] for index in kept],
             self._ledger,
             [self.points[index] for index in kept],
+            self._reported and self._reported.within(where),
         )
 
     @cached_property
@@ -87,9 +110,14 @@ class ExperimentResults:
         return shown_metrics(self.points, self.meanings)
 
     @cached_property
+    def names(self) -> list[str]:
+        """The metrics and the outcomes, which every table of these results has."""
+        return result_names(self.records)
+
+    @property
     def runs(self) -> pd.DataFrame:
-        """A row for each run; see `runs_frame`."""
-        return runs_frame(self.records)
+        """A new table with a row for each run; see `Frame.table`."""
+        return Frame.of(self.records).table()
 
     @cached_property
     def steps(self) -> pd.DataFrame:
@@ -99,7 +127,7 @@ class ExperimentResults:
     @cached_property
     def doubts(self) -> list[Doubt]:
         """The warnings that the runs raise about the results."""
-        return run_doubts(self.records)
+        return run_doubts(self.reported.records)
 
     @cached_property
     def warnings(self) -> list[str]:

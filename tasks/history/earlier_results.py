@@ -91,7 +91,9 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
     if old is not earlier[0]:
         session.note(f"all runs pass now, unlike those of {earlier[0].name}")
     try:
-        _compare(session, outcome.results.records, find_experiment(session.ledger, old.name))
+        _compare(
+            session, outcome.results.reported.records, find_experiment(session.ledger, old.name)
+        )
     # A deleted or damaged experiment must not prevent the new answer.
     except QuorumlabError as error:
         session.warn(f"not compared with {old.name}: {error}")

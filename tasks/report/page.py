@@ -73,8 +73,7 @@ class ReportData:
     @cached_property
     def names(self) -> Names:
         """The names for readers, with the study's titles."""
-        outcomes = self.findings.outcomes
-        return Names.titled(outcomes.records if outcomes else self.records)
+        return Names.titled(self.records)
 
     @cached_property
     def tables(self) -> Sequence[ReportTable]:

@@ -15,6 +15,7 @@ from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
 from quorumlab.sim_core.results.records.record import metric_names
+from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import directed
@@ -25,6 +26,10 @@ class SensitivityMethod(SweepMethod):
     """Runs the points of `design=saltelli` or `design=morris`."""
 
     traits = Traits(is_adaptive=False, explores=False, warns_of_last_values=True)
+
+    def with_outcomes(self, results: ExperimentResults) -> ExperimentResults:
+        """Choose no outcomes: the indices are those of the metrics."""
+        return results
 
     def conclude(self, so_far: History) -> Findings:
         """Say which factors matter. While runs are missing, say only what a sweep would."""
@@ -61,10 +66,6 @@ class SensitivityMethod(SweepMethod):
             documents={**sweep.documents, SENSITIVITY: found.to_json()},
             analyses={"sensitivity": found},
         )
-
-    @property
-    def _has_outcomes(self) -> bool:
-        return False
 
     def _question(self, so_far: History) -> Question | None:
         question = super()._question(so_far)

@@ -55,16 +55,18 @@ class SweepMethod(Method):
         """There is only one round."""
         del so_far
 
+    def with_outcomes(self, results: ExperimentResults) -> ExperimentResults:
+        """Choose the outcomes, if an output shows them and the user has left the choice open."""
+        are_shown = self.config.output.tables or self.config.tracking.kind != "off"
+        is_open = Question.of(self.config).leaves_outcomes_open
+        return results.with_outcomes() if are_shown and is_open else results
+
     def conclude(self, so_far: History) -> Findings:
         """Say how the results depend on the factors, or how named points compare."""
         where = self.config.comparison.where
-        whole = so_far.with_outcomes() if self._has_outcomes else so_far
-        # A model that reports only categories has no metric before its shares are chosen.
-        question = self._question((so_far if so_far.results.main_metrics else whole).within(where))
-        # The outcomes of all points go to MLflow and to the table of means.
-        outcomes = whole.results if whole.results.meanings.outcomes else None
-        found = self._concluded(whole.within(where), question and replace(question, where={}))
-        return of_slice(replace(found, outcomes=outcomes), where)
+        so_far = so_far.within(where)
+        question = self._question(so_far)
+        return of_slice(self._concluded(so_far, question and replace(question, where={})), where)
 
     def _concluded(self, so_far: History, question: Question | None) -> Findings:
         config = self.config
@@ -100,12 +102,6 @@ class SweepMethod(Method):
         return found
 
     @property
-    def _has_outcomes(self) -> bool:
-        """Whether an output needs outcomes, and the user has left their choice to quorumlab."""
-        are_shown = self.config.output.tables or self.config.tracking.kind != "off"
-        return are_shown and Question.of(self.config).leaves_outcomes_open
-
-    @property
     def _is_sampled(self) -> bool:
         return isinstance(self.config.design, SampledDesign)
 
@@ -128,7 +124,8 @@ class SweepMethod(Method):
         of the best point always gets its answer.
         """
         config = self.config
-        metrics = so_far.results.main_metrics
+        # A model that reports only categories has no metric before its shares are chosen.
+        metrics = so_far.results.reported.main_metrics or so_far.results.main_metrics
         question = Question.of(self.config)
         known = metric_names(so_far.records)
         if not known or directed(question.metrics).keys() - known:  # no run has reported it yet

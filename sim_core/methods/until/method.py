@@ -14,6 +14,7 @@ from quorumlab.sim_core.methods.until.stopping import Stop, counts_so_far, stops
 from quorumlab.sim_core.methods.wording import on_replicates
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
+from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed
@@ -56,6 +57,10 @@ class UntilMethod(Method):
         batch = self.config.experiment.replicates
         wanted = counts_so_far(so_far.records, len(so_far.labels), self._until, batch)
         return Round(so_far.points, list(map(max, wanted, so_far.counts)))
+
+    def with_outcomes(self, results: ExperimentResults) -> ExperimentResults:
+        """Return the results with the outcomes of the design."""
+        return self._design.with_outcomes(results)
 
     def conclude(self, so_far: History) -> Findings:
         """Return the findings of the design, and what the rule has reached."""

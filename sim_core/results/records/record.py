@@ -12,7 +12,7 @@ values with another model's units and wording.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from fractions import Fraction
 from functools import lru_cache
@@ -24,7 +24,7 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.records.courses import Course
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
-from quorumlab.sim_core.runs.points.slices import PART, Where, selected, settings_of_point
+from quorumlab.sim_core.runs.points.slices import Where, selected, settings_of_point
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, merged
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 
@@ -187,13 +187,6 @@ def _read_warnings(stored: str) -> tuple[Caveats, dict[str, Any]]:
     """Parse the JSON of a run's warnings into caveats, and the details that hold their messages."""
     of_model = tuple(map(from_stored, json.loads(stored)))
     return Caveats(of_model), {"warnings": list(map(str, of_model))}
-
-
-def part_column(records: Sequence[RunRecord], taken: Container[str]) -> str | None:
-    """Return the name of the column for the parts of a study, or None if the study has none."""
-    if not any(record.origin.parts for record in records):
-        return None
-    return PART if PART not in taken else f"study.{PART}"
 
 
 def settings_by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:

@@ -14,8 +14,8 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from quorumlab.sim_core.errors import UserError, WorkspaceError
-from quorumlab.sim_core.results.frame import plain_factors, runs_frame
-from quorumlab.sim_core.results.records.record import RunRecord, part_column
+from quorumlab.sim_core.results.frame import Frame
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
 from quorumlab.sim_core.runs.records.stored import (
     EMPTY,
@@ -137,23 +137,22 @@ class RunTables:
         return conformed(table, pa.schema(map(self.schema.field, names)))
 
     @cached_property
+    def _frame(self) -> Frame:
+        return Frame.of([part.run for part in self.parts])
+
+    @cached_property
     def of_runs(self) -> pd.DataFrame:
         """A row for each part, with the columns that distinguish its run from the other runs."""
-        runs = [part.run for part in self.parts]
-        keys = dict.fromkeys(key for run in runs for key in (*run.point, *(run.drawn or ())))
-        further = [*keys, "draw"] if runs[0].drawn else list(keys)
-        free = (key for key in further if key not in self.schema.names)
-        return runs_frame(runs)[["run_id", "label", *free, "replicate", "model_seed"]]
+        keys = [*self._frame.factors, *(["draw"] if "draw" in self._frame.runs else [])]
+        free = (key for key in keys if key not in self.schema.names)
+        return self._frame.table()[["run_id", "label", *free, "replicate", "model_seed"]]
 
     def _factors(self) -> pd.DataFrame:
         """Return a row for each run, with its factors by their plain names and the study's part."""
-        runs = [part.run for part in self.parts]
         taken = {*self.schema.names, *self.of_runs}
-        factors = plain_factors(runs, taken)
-        column = part_column(runs, {*taken, *factors})
-        if column is not None:
-            factors[column] = [run.origin.part for run in runs]
-        return factors
+        factors = self._frame.plain_factors(taken)
+        factors |= self._frame.part_column({*taken, *factors})
+        return pd.DataFrame(factors, index=self.of_runs.index)
 
     def frame(
         self,

@@ -52,11 +52,12 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
                 yield row | {"AgentID" if k == "agent" else k: value for k, value in agent.items()}
 
 
-def last_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[RunRecord, Row]]:
-    """Yield each finished run with one row: its settings, and what the model has collected last."""
+def last_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[int, Row]]:
+    """Yield each finished run's index, with its settings and what the model has collected last."""
     finished = [run for run in records if run.state == State.FINISHED]
     model = _Collections(workspace, finished, "model")
-    for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
+    by_replicate = sorted(enumerate(records), key=lambda pair: pair[1].replicate)
+    for number, (index, run) in enumerate(by_replicate):
         if run.state == State.FINISHED:
             collected = model.of(run)
             settings = _settings(run)
@@ -64,7 +65,7 @@ def last_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[R
             row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
             own = _as_final(run, collected[step][-1]) if collected else _results(run, settings)
             hiding = _metrics(run).items()  # a result takes the name of a parameter
-            yield run, row | {k: x for k, x in hiding if k in settings and x != row[k]} | own
+            yield index, row | {k: x for k, x in hiding if k in settings and x != row[k]} | own
 
 
 def column_of(metric: str, runs: Sequence[RunRecord]) -> str:

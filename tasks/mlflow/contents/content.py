@@ -21,10 +21,10 @@ from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.project import Project, Source
 from quorumlab.sim_core.model_interface.registry import stored_model
-from quorumlab.sim_core.results.frame import runs_frame
+from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.means.intervals import Interval
 from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
-from quorumlab.sim_core.results.records.record import RunRecord, metric_names
+from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults
 from quorumlab.sim_core.results.series.steps import StepsOf
 from quorumlab.sim_core.runs.run_row import ENDED, State
@@ -182,8 +182,7 @@ def contents_of(
     tables = _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
     point_curves = _Curves(steps_of, list(ended.values()), rows)
-    measured = conclusion.outcomes or results
-    keys_by_outcome = _outcome_keys(measured)
+    keys_by_outcome = _outcome_keys(results)
     keys = keys_by_outcome | {
         name: key for name, key in _metric_keys(results).items() if name not in keys_by_outcome
     }
@@ -193,7 +192,7 @@ def contents_of(
             kind="point",
             records=records,
             params=params[index],
-            metrics=flat_intervals({**measured.points[index], **results.points[index]}, keys),
+            metrics=flat_intervals(results.points[index], keys),
             tags=settings[index].tags
             | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
             parent=WHOLE,
@@ -226,7 +225,7 @@ def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
     if not meanings.outcomes:
         first = first_result(meanings.main(_metric_keys(results)), results.records[0])
         return outcome_keys(filter(None, [first]))
-    answer_names = meanings.told(metric_names(results.records))
+    answer_names = meanings.told(results.names)
     main = [name for name in answer_names if not getattr(meanings.outcome(name), "is_minor", False)]
     return outcome_keys(main or answer_names)
 
@@ -335,7 +334,7 @@ def _source_tags(experiment: Experiment, source: Source) -> dict[str, str]:
 
 def _metric_keys(results: ExperimentResults) -> dict[str, str]:
     """Return the MLflow key of each metric, with the main metrics first."""
-    names = dict.fromkeys([*results.main_metrics, *metric_names(results.records)])
+    names = dict.fromkeys([*results.reported.main_metrics, *results.names])
     distinct = (name for name in names if not results.meanings.is_copy(name, names))
     return mlflow_keys(distinct, list(ENDINGS))
 
@@ -362,7 +361,7 @@ class _Tables:
 
     @cached_property
     def _table(self) -> pd.DataFrame:
-        return runs_frame(self.records)
+        return Frame.of(self.records).table()
 
     @cached_property
     def _rows(self) -> Mapping[Any, Any]:

@@ -21,11 +21,10 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.rows import stream_entries
 from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
+from quorumlab.sim_core.methods.conclusion import stored_results
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_process.protocol import valid_json
-from quorumlab.sim_core.results.frame import runs_frame
-from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
@@ -88,12 +87,12 @@ def _write_files(
     name = experiment.name
     runs = ledger.runs_of(name)
     config = readable_config(experiment)
-    results = collect_results(ledger, name)
+    results = stored_results(ledger, experiment)
     (target / "ledger").mkdir(parents=True)
     described = experiment.model_dump()
     described["config"] = config.model_dump(mode="json", exclude={"workspace"})
     write_whole(target / "experiment.json", valid_json(described, indent=2))
-    write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
+    write_whole(target / "runs.parquet", results.runs.to_parquet(index=False))
     write_steps(
         target / "steps.parquet",
         partial(steps_in_parts, ledger, results.records),
