@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from itertools import groupby
+from functools import partial
 
 import numpy as np
 
@@ -16,10 +16,13 @@ from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.survivors import runs_of_whole_points
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
-from quorumlab.sim_core.results.series.curves import series_behind
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
+from quorumlab.sim_core.results.series.curves import DrawMeans, Seed, series_behind
 from quorumlab.sim_core.results.series.spans import Spans
-from quorumlab.sim_core.results.series.stored_series import length_of, series_of, stored_series
+from quorumlab.sim_core.results.series.steps import steps_in_parts
+from quorumlab.sim_core.results.series.stored_series import stored_series
 from quorumlab.sim_core.settings.experiment import TimeConfig
+from quorumlab.sim_core.settings.metrics.names import COLUMNS, PREFIX
 
 MAX_SERIES = 3
 MAX_POINTS = 8
@@ -96,45 +99,26 @@ def read_bands(
         time: The experiment's time settings.
     """
     key = stored_series(ledger, runs[:MAX_POINTS])[name]
-    is_count = meanings_of(runs).of(name).is_count
-    max_steps = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
+    column = PREFIX + key if key in COLUMNS else key
+    steps_of = partial(steps_in_parts, ledger, names=[key])
     n_steps = max(run.steps if run.horizon == OPEN else run.horizon for run in runs)
+    sample = runs[:: max(1, len(runs) // SAMPLED_RUNS)]
+    if n_steps == 1 and not AlignedRuns(steps_of, sample, [column]).has_steps(column):
+        return None
+    aligned = AlignedRuns(steps_of, runs, [column])
     if n_steps == 1:  # a function's lists may have any length
-        n_steps = _longest(ledger, runs[:: max(1, len(runs) // SAMPLED_RUNS)], key)
-        n_steps = _longest(ledger, runs, key) if n_steps > 1 else n_steps
+        n_steps = aligned.n_steps
     if n_steps < 2:
         return None
-    grid = Spans.of(n_steps, max_steps)
-    points: dict[str, dict[tuple[int, int], Values]] = {}
-    draws: dict[str, dict[tuple[int, int], list[Values]]] = {}
-    for label, point_runs in groupby(runs, lambda run: run.label):  # one experiment at a time
-        for run, series in series_of(ledger, list(point_runs), [key]):
-            values = series.get(key, np.empty(0))
-            values = np.nancumsum(values) if is_count else values
-            curve = grid.means(_carried(values, length_of(run, series), run.horizon, n_steps))
-            points.setdefault(label, {})[run.pairing] = curve
-            draw = run.pairing if run.draw is None else (run.seed, run.draw)
-            draws.setdefault(label, {}).setdefault(draw, []).append(curve)
-    with np.errstate(over="ignore", invalid="ignore"):  # opposite infinities have no mean
-        means = {
-            label: {
-                draw: curves[0] if len(curves) == 1 else np.mean(curves, axis=0)
-                for draw, curves in point_draws.items()
-            }
-            for label, point_draws in draws.items()
-        }
+    grid = Spans.of(n_steps, min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs))))
+    lacking = np.full(len(grid.firsts), np.nan)
+    points: dict[str, dict[Seed, Values]] = {label: {} for label in aligned.labels}
+    for batch in aligned.batches(aligned.labels, n_steps):
+        curves = grid.means(aligned.values(batch, column, np.arange(float(n_steps))))
+        points[batch.label].update(zip((run.pairing for run in batch.records), curves, strict=True))
+    draws = DrawMeans(runs)
+    means: dict[str, dict[Seed, Values]] = {label: {} for label in points}
+    for run in runs:
+        curve = points[run.label].setdefault(run.pairing, lacking)
+        means[run.label].update(zip(*draws.add(name, [run], curve[np.newaxis]), strict=True))
     return bands_of(name, grid, points, means, baseline, alpha, time)
-
-
-def _longest(ledger: Ledger, runs: Sequence[RunRecord], key: str) -> int:
-    return max(len(series.get(key, ())) for _, series in series_of(ledger, runs, [key]))
-
-
-def _carried(values: Values, length: int, horizon: int, n_steps: int) -> Values:
-    """Return a value for each step, carrying the final value to the horizon after an early stop."""
-    curve = np.full(n_steps, np.nan)
-    curve[: len(values)] = values[:n_steps]
-    known = curve[~np.isnan(curve)]
-    if len(known):
-        curve[length : horizon if horizon > 1 else n_steps] = known[-1]
-    return curve

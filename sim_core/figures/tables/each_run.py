@@ -32,7 +32,8 @@ from quorumlab.sim_core.inference.descriptive.ratios import divided
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.measurements import per_measurement
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, Batch, with_values
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, with_values
+from quorumlab.sim_core.results.series.batches import Batch
 
 MAX_DOTS = 20_000
 MAX_LINES = 1_000

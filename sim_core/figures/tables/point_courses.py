@@ -12,7 +12,6 @@ one point at a time are kept for percentiles, or for an estimate other than the 
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -35,15 +34,15 @@ from quorumlab.sim_core.inference.descriptive.estimates import Estimate, percent
 from quorumlab.sim_core.inference.descriptive.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.results.events import Values
 from quorumlab.sim_core.results.means.intervals import Samples
-from quorumlab.sim_core.results.means.per_draw import has_several_seeds
 from quorumlab.sim_core.results.outcomes.formulas import setting_of
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, Batch
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
+from quorumlab.sim_core.results.series.batches import Batch
+from quorumlab.sim_core.results.series.curves import DrawMeans, Seed
 from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
 from quorumlab.sim_core.settings.figures import STEP
 from quorumlab.sim_core.settings.metrics.arithmetic import Formula
 
-Seed = tuple[int, int]
 BANDS = ("low", "q1", "value", "q3", "high")
 """The column of each of the `LEVELS`."""
 
@@ -70,17 +69,16 @@ class _PointRuns:
     """Collects the runs of one point for one entry."""
 
     def __init__(self, n_places: int, controls: Mapping[str, _PointRuns], *, keeps: bool) -> None:
-        self._sums = RunningSums(MAX_DRAWN)
-        self._sums.add_complete(np.full((1, n_places), np.nan))  # a point may have no runs
+        self._sums = RunningSums(n_places, MAX_DRAWN)
         self._infinite = np.zeros((2, n_places))
         """The number and the total of the values that the sums leave out."""
         self._controls = controls
-        self._pairs = {label: [RunningSums() for _ in range(3)] for label in controls}
+        self._pairs = {label: [RunningSums(n_places) for _ in range(3)] for label in controls}
         self._keeps = keeps
         self.runs: dict[Seed, Values] = {}
 
     def add(self, seeds: Sequence[Seed], values: Values) -> None:
-        self._sums.add_complete(values)
+        self._sums.add(values)
         is_beyond = is_infinite(values)
         if is_beyond.any():
             with np.errstate(over="ignore", invalid="ignore"):  # opposite infinities have no mean
@@ -95,12 +93,12 @@ class _PointRuns:
             for sums, samples in zip(
                 self._pairs[label], (values, control_values, differences), strict=True
             ):
-                sums.add_complete(np.where(is_pair, samples, np.nan))
+                sums.add(np.where(is_pair, samples, np.nan))
 
     @cached_property
     def curve(self) -> Curve:
         """The means, once all runs have been added. An infinite run makes its mean infinite."""
-        curve = self._sums.curve(is_carried=False)
+        curve = self._sums.curve()
         n_infinite, total = self._infinite
         if not n_infinite.any():
             return curve
@@ -113,9 +111,7 @@ class _PointRuns:
         )
 
     def pairs(self, control: str) -> Pairs:
-        curves = [sums.curve(is_carried=False) for sums in self._pairs[control]]
-        if not len(curves[0].n):  # the point has no runs
-            return Pairs(*np.zeros((4, len(self.curve.n))))
+        curves = [sums.curve() for sums in self._pairs[control]]
         return Pairs(curves[0].n, *(curve.sd for curve in curves))
 
     def estimated(self, estimate: Estimate) -> dict[str, Values]:
@@ -254,11 +250,10 @@ class _Reader:
         *,
         counts_draws: bool,
     ) -> None:
-        """With `counts_draws`, the seeds of one draw count as one run, as in `results/means/per_draw.py`."""
+        """With `counts_draws`, the seeds of one draw count as one run."""
         self._runs = runs
         self._courses = courses
-        is_by_draw = counts_draws and has_several_seeds(records)
-        self._seeds_per_draw = Counter((run.label, run.draw) for run in records if is_by_draw)
+        self._draws = DrawMeans(records if counts_draws else ())
 
     def points(
         self, controls: Mapping[str, Mapping[str, Sequence[_PointRuns]]], *, keeps: bool
@@ -290,14 +285,15 @@ class _Reader:
         ):
             del unread[label]
             point_runs = empty(label)
-            waiting: list[dict[Seed, list[Values]]] = [{} for _ in point_runs]
             for batch in batches:
-                for course, point, pending in zip(self._courses, point_runs, waiting, strict=True):
-                    values = self._values(course, batch)
-                    if self._seeds_per_draw:
-                        self._add_draws(point, batch, values, pending)
-                    else:
-                        point.add([run.pairing for run in batch.records], values)
+                for index, (course, point) in enumerate(
+                    zip(self._courses, point_runs, strict=True)
+                ):
+                    seeds, values = self._draws.add(
+                        index, batch.records, self._values(course, batch)
+                    )
+                    if seeds:
+                        point.add(seeds, values)
             yield label, point_runs
         yield from ((label, empty(label)) for label in unread)
 
@@ -312,17 +308,3 @@ class _Reader:
             times, series = runs.alone(run, course.series)
             own_rows.append((times, formula_values(course, run, times, series, runs.clock)[0]))
         return runs.held(batch.label, own_rows, course.grid)
-
-    def _add_draws(
-        self, point: _PointRuns, batch: Batch, values: Values, waiting: dict[Seed, list[Values]]
-    ) -> None:
-        """Add the mean of each draw whose runs have all been read."""
-        for run, row in zip(batch.records, values, strict=True):
-            draw = run.seed, run.draw or 0
-            waiting.setdefault(draw, []).append(row)
-            if len(waiting[draw]) == self._seeds_per_draw[run.label, run.draw]:
-                rows = np.array(waiting.pop(draw))
-                n_values = (~np.isnan(rows)).sum(axis=0)
-                with np.errstate(over="ignore", invalid="ignore"):
-                    means = divided(np.nansum(rows, axis=0), n_values)
-                point.add([draw], means[np.newaxis])

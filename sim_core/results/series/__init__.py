@@ -2,6 +2,7 @@
 
 - `stored_series`: the series of one run as arrays, for expressions and courses.
 - `steps` and `steps_file`: the table with a row for each run and step, and `steps.parquet`.
-- `curves` and `aligned_runs`: the series of runs at common steps, or at common `clock_times`.
-- `running_sums` and `spans`: the mean and spread at each step, and shorter curves.
+- `batches` turns that table into arrays, and `aligned_runs` puts them on common steps, or on common
+  `clock_times`.
+- `curves`: the mean curves of figures, bands and MLflow, from `running_sums` and over `spans`.
 """

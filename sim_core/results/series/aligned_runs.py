@@ -6,9 +6,11 @@ the steps at which any run has a value, or the times of a clock. Later passes yi
 time, with a value at each position of that grid. Small experiments are kept in memory, and are read
 only once.
 
-- **Steps.** A run that stopped early keeps its final value (see `curves.py`). Each series has its own
-  grid, so a census of 60 days is not stretched by a log of 3,000 patients. A model may collect every fifth
-  step, and once more when it stops. Such an extra step is left out, since only the stopped runs have it.
+- **Steps.** A run that stopped early keeps its final value. A mean over only the runs that are still
+  going would mislead: if the small outbreaks end first, the mean of `recovered` would jump up with each
+  end. Each series has its own grid, so a census of 60 days is not stretched by a log of 3,000
+  patients. A model may collect every fifth step, and once more when it stops. Such an extra step is
+  left out, since only the stopped runs have it.
   Final values are carried forward before any formula is computed, so that `burnt / step` keeps
   falling after a fire has ended.
 - **A clock.** A formula is computed on a run's own rows (`alone`), and each result lasts until the run's
@@ -22,44 +24,22 @@ only once.
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import reduce
 from itertools import groupby
-from typing import NamedTuple
 
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.series.batches import Batch, Choice, read_batches
 from quorumlab.sim_core.results.series.clock_times import ClockTimes
-from quorumlab.sim_core.results.series.curves import runs_in_frames, values_of_runs
-from quorumlab.sim_core.results.series.running_sums import Flags, final_values
+from quorumlab.sim_core.results.series.running_sums import Flags
 from quorumlab.sim_core.results.series.steps import VALUES_AT_ONCE, StepsOf
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 
 Steps = np.typing.NDArray[np.intp]
-
-
-class Batch(NamedTuple):
-    """A few runs of one point, as they are stored."""
-
-    records: Sequence[RunRecord]
-    series: Mapping[str, Values]
-    """`[n_runs, n_steps]` for each series that these runs have."""
-    lengths: Values
-    ends: Values
-    """A run's final value may fill the steps from its entry in `lengths` to its entry here."""
-
-    @property
-    def label(self) -> str:
-        """The label of the point."""
-        return self.records[0].label
-
-    def rows(self, runs: slice) -> Batch:
-        """Return some of the runs."""
-        series = {name: values[runs] for name, values in self.series.items()}
-        return Batch(self.records[runs], series, self.lengths[runs], self.ends[runs])
 
 
 @dataclass
@@ -79,13 +59,16 @@ class AlignedRuns:
         self,
         steps_of: StepsOf,
         runs: Sequence[RunRecord],
-        names: Collection[str],
+        names: Collection[str] | Choice,
         clock: str | None = None,
     ) -> None:
-        """Read the runs once, to find the grids."""
+        """Read the runs once, to find the grids. `names` may also choose among the stored series."""
         self._steps_of = steps_of
-        self._names = {*names, *filter(None, [clock])}
-        self._meanings = meanings_of(runs)
+        given = [] if callable(names) else [*names, *filter(None, [clock])]
+        self._choose: Choice = names if callable(names) else set(given).intersection
+        self.names = dict.fromkeys(given)
+        """The names of the series, as the keys."""
+        self.records = runs
         self._points: dict[str, list[RunRecord]] = {}
         for run in runs:
             self._points.setdefault(run.label, []).append(run)
@@ -112,6 +95,7 @@ class AlignedRuns:
         kept = []
         n_values = 0
         for batch in self._read(self._points):
+            self.names |= dict.fromkeys(batch.series)
             self._survey(batch)
             n_values += sum(values.size for values in batch.series.values())
             kept.append(batch)
@@ -121,17 +105,16 @@ class AlignedRuns:
             self._kept = kept
 
     def _read(self, labels: Collection[str]) -> Iterator[Batch]:
-        groups = [runs for label, runs in self._points.items() if label in labels]
-        parts = runs_in_frames(self._steps_of, groups, self._names.intersection)
-        for label, point_parts in groupby(parts, lambda part: part.records[0].label):
+        runs = [run for label, own in self._points.items() if label in labels for run in own]
+        batches = read_batches(self._steps_of, runs, self._choose)
+        for label, point_batches in groupby(batches, lambda batch: batch.label):
             unread = {run.run_id: run for run in self._points[label] if _has_stopped(run)}
-            for part in point_parts:
-                series = {name: values_of_runs(part, name, self._meanings) for name in part.columns}
-                yield Batch(part.records, series, part.lengths, part.ends)
-                for run in part.records:
+            for batch in point_batches:
+                yield batch
+                for run in batch.records:
                     unread.pop(run.run_id, None)
             if unread and self.clock is None:
-                yield _without_steps([*unread.values()], self._names)
+                yield _without_steps([*unread.values()], self.names)
 
     def _survey(self, batch: Batch) -> None:
         n_rows = {name: _n_rows(values) for name, values in batch.series.items()}
@@ -167,7 +150,17 @@ class AlignedRuns:
         """Return whether a series has a value after the first step, where scalars are stored."""
         return any(last > 0 for last in self._lasts.get(name, {}).values())
 
-    def _steps(self, name: str, labels: Iterable[str]) -> Steps:
+    @property
+    def labels(self) -> Collection[str]:
+        """The labels of the points."""
+        return self._points.keys()
+
+    @property
+    def n_steps(self) -> int:
+        """The number of steps up to the last value of any series."""
+        return 1 + max((max(lasts.values()) for lasts in self._lasts.values()), default=-1)
+
+    def steps(self, name: str, labels: Iterable[str]) -> Steps:
         """Return the steps at which the points collected a series, including their last steps."""
         collected = self._collected.get(name, {})
         labels = [label for label in labels if label in collected]
@@ -181,7 +174,7 @@ class AlignedRuns:
         With a clock, return the clock's times instead.
         """
         if self.clock is None:
-            steps = reduce(np.intersect1d, (self._steps(name, self._points) for name in names))
+            steps = reduce(np.intersect1d, (self.steps(name, self._points) for name in names))
             return np.union1d(steps, steps[before_gaps(steps)] + 1).astype(np.float64)
         return self.times.grid
 
@@ -221,10 +214,10 @@ class AlignedRuns:
         values = batch.series[name]
         n_stored = np.searchsorted(steps, values.shape[1])
         aligned[:, :n_stored] = values[:, steps[:n_stored]]
-        point_steps = self._steps(name, [batch.label])
+        point_steps = self.steps(name, [batch.label])
         is_collected = np.isin(steps, point_steps) | (steps > point_steps.max(initial=-1))
         aligned[:, ~is_collected] = np.nan
-        final, first = (array[:, np.newaxis] for array in final_values(values, batch.lengths))
+        final, first = (array[:, np.newaxis] for array in _final_values(values, batch.lengths))
         # If a model collects rarely, its state may have changed since the last collection, or the
         # run may have stopped before the first one.
         results = np.array([[run.metrics.get(name)] for run in batch.records], dtype=float)
@@ -262,6 +255,12 @@ def _latest(times: Values, values: Values, grid: Values) -> Values:
         return np.full(len(grid), np.nan)
     latest = np.searchsorted(times[is_event], grid, side="right") - 1
     return np.where(latest >= 0, values[is_event][latest], np.nan)
+
+
+def _final_values(values: Values, lengths: Values) -> tuple[Values, Values]:
+    """Return the final value of each run, and the first step that this value may fill."""
+    last = values.shape[1] - 1 - np.isnan(values)[:, ::-1].argmin(axis=1)
+    return values[np.arange(len(values)), last], np.maximum(last + 1, lengths)
 
 
 def _has_stopped(run: RunRecord) -> bool:

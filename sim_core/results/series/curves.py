@@ -1,47 +1,35 @@
-"""The mean curves of points over the steps, in which runs that stopped early keep their final state.
+"""The mean curves of points over the steps. Figures, bands and MLflow share the same three steps.
 
-A mean over only the runs that are still going would mislead. If the small outbreaks end first, the
-mean of `recovered` would jump up with each end. So a run's final value stands in for its later steps.
+1. `AlignedRuns` gives each run a value at each step. A run that stopped early keeps its final value.
+2. `DrawMeans` merges the seeds of one draw, because they are not independent.
+3. `RunningSums` computes the mean and the spread, with a few runs in memory at a time. Percentiles
+   and the band of a difference keep the runs instead.
 
-The steps of all runs may not fit into memory. `sum_groups` therefore reads a few runs at a time, and
-keeps only sums for each step (`running_sums.py`). If a curve turns out too long for MLflow,
-`short_curves` reads its runs again, and averages each over spans of steps (`spans.py`). Figures need
-single runs for their formulas and ratios, and read them with `aligned_runs.py`.
+A figure computes its formula after step 1. MLflow and the bands have room for few values, so they
+average each run over `Spans` there. The steps of a run are correlated, so the spread of such
+averages does not follow from the spread at each step.
 """
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections import Counter
+from collections.abc import Collection, Hashable, Iterator, Sequence
 from itertools import groupby
-from typing import NamedTuple
 
 import numpy as np
-import pandas as pd
-from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
-from quorumlab.sim_core.results.series.running_sums import (
-    Curve,
-    RunningSums,
-    SpanSums,
-    finish,
-    recorded_steps,
-)
-from quorumlab.sim_core.results.series.steps import StepsOf, without_settings
-from quorumlab.sim_core.settings.metrics.expressions import (
-    LENGTH,
-    parse_expression,
-    parse_threshold,
-)
-from quorumlab.sim_core.settings.metrics.meanings import Meanings
+from quorumlab.sim_core.results.means.per_draw import has_several_seeds
+from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns, Steps
+from quorumlab.sim_core.results.series.running_sums import RunningSums
+from quorumlab.sim_core.results.series.spans import Spans
+from quorumlab.sim_core.settings.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
 
 CARRIED = "runs that stopped early keep their final value"
-Choice = Callable[[Sequence[str]], Iterable[str]]
-"""A function that selects the wanted series from a list of names."""
+Seed = tuple[int, int]
+"""A key that is shared by the runs, or the draws, of different points with the same random numbers."""
 
 
 def series_behind(metric: str, names: Collection[str], *, has_cost: bool = False) -> str | None:
@@ -56,164 +44,89 @@ def series_behind(metric: str, names: Collection[str], *, has_cost: bool = False
     return column if column in names else None
 
 
-@dataclass(frozen=True)
-class GroupSums:
-    """The series of a group of runs, such as those of a point."""
+class DrawMeans:
+    """Replaces the runs of each draw by their mean curve, as `means/per_draw.py` does for metrics."""
 
-    names: dict[str, None] = field(default_factory=dict)
-    """All series, also those that were not chosen."""
-    series: dict[str, RunningSums] = field(default_factory=dict)
+    def __init__(self, runs: Sequence[RunRecord]) -> None:
+        """Count the seeds of each draw among `runs`."""
+        merged = runs if has_several_seeds(runs) else ()
+        self._n_seeds = Counter((run.label, _draw_of(run)) for run in merged)
+        self._waiting: dict[Hashable, list[Values]] = {}
 
+    def add(
+        self, series: Hashable, runs: Sequence[RunRecord], values: Values
+    ) -> tuple[list[Seed], Values]:
+        """Take a series `[n_runs, n_steps]` of some runs, and return the draws that they complete.
 
-class RunsInFrame(NamedTuple):
-    """Runs of one group that follow each other in a frame."""
-
-    group: int
-    names: Sequence[str]
-    columns: Mapping[str, Values]
-    """The chosen series, a value for each row."""
-    places: tuple[NDArray[np.intp], NDArray[np.intp]]
-    """Run and step of each row."""
-    lengths: Values
-    ends: Values
-    records: Sequence[RunRecord]
-
-
-def sum_groups(
-    steps_of: StepsOf,
-    groups: Sequence[Sequence[RunRecord]],
-    choose: Choice,
-) -> Iterator[tuple[int, GroupSums]]:
-    """Yield the index and the sums of each group that has steps. Counts become cumulative.
-
-    Only one group's sums and a few runs are in memory at a time.
-
-    Args:
-        steps_of: The function that reads the steps of runs.
-        groups: The runs, in groups such as points.
-        choose: Selects the series to sum.
-    """
-    meanings = meanings_of(record for group in groups for record in group)
-    for index, group_parts in groupby(
-        runs_in_frames(steps_of, groups, choose), key=lambda part: part.group
-    ):
-        sums = GroupSums()
-        for part in group_parts:
-            _add(sums, part, meanings)
-        yield index, sums
+        Without several seeds for each draw, these are the runs themselves.
+        """
+        if not self._n_seeds:
+            return [run.pairing for run in runs], values
+        draws = []
+        means = []
+        for run, row in zip(runs, values, strict=True):
+            draw = _draw_of(run)
+            key = series, run.label, draw
+            self._waiting.setdefault(key, []).append(row)
+            if len(self._waiting[key]) == self._n_seeds[run.label, draw]:
+                rows = np.array(self._waiting.pop(key))
+                draws.append(draw)
+                with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
+                    means.append(np.nansum(rows, axis=0) / (~np.isnan(rows)).sum(axis=0))
+        return draws, np.reshape(means, (len(draws), values.shape[1]))
 
 
-def runs_in_frames(
-    steps_of: StepsOf, groups: Sequence[Sequence[RunRecord]], choose: Choice
-) -> Iterator[RunsInFrame]:
-    """Yield the chosen series of a few runs at a time, in the order of `steps_of`."""
-    known = {
-        (run.label, run.run_id): (index, run) for index, group in enumerate(groups) for run in group
-    }
-    for steps in steps_of([record for group in groups for record in group]):
-        yield from _split(steps, known, choose)
+def _draw_of(run: RunRecord) -> Seed:
+    return run.pairing if run.draw is None else (run.seed, run.draw)
 
 
-def _split(
-    steps: pd.DataFrame, known: Mapping[tuple[str, str], tuple[int, RunRecord]], choose: Choice
-) -> Iterator[RunsInFrame]:
-    """Yield the known runs of a frame by group."""
-    names = [name for name in without_settings(steps.columns) if name not in COLUMNS]
-    columns = {name: steps[name].to_numpy(np.float64, na_value=np.nan) for name in choose(names)}
-    if steps.empty or not columns:
-        return
-    owners = [steps[name].array for name in ("label", "run_id")]
-    step = steps["step"].to_numpy(np.intp)
-    is_first = np.zeros(len(steps), dtype=bool)
-    is_first[0] = True
-    for owner in owners:
-        is_first[1:] |= np.asarray(owner[1:] != owner[:-1], dtype=bool)
-    run_numbers = np.cumsum(is_first) - 1
-    starts = np.flatnonzero(is_first)
-    has_any = ~np.isnan(next(iter(columns.values())))
-    if not has_any.all():
-        has_any = steps[names].notna().any(axis=1).to_numpy()
-    lengths = (np.maximum.reduceat(np.where(has_any, step, -1), starts) + 1).tolist()
-    keys = zip(*(owner.take(starts).tolist() for owner in owners), strict=True)
-    matches = [known.get(key) for key in keys]
-    bounds = [*starts.tolist(), len(steps)]
-    for group, group_matches in groupby(
-        enumerate(matches), key=lambda pair: pair[1] and pair[1][0]
-    ):
-        if group is not None:
-            records = {number: pair[1] for number, pair in group_matches if pair is not None}
-            first = min(records)
-            rows = slice(bounds[min(records)], bounds[max(records) + 1])
-            spans = np.array(
-                [_stand_in(record, lengths[number]) for number, record in records.items()]
-            )
-            values = {name: column[rows] for name, column in columns.items()}
-            places = run_numbers[rows] - first, step[rows]
-            yield RunsInFrame(
-                group, names, values, places, spans[:, 0], spans[:, 1], [*records.values()]
-            )
+class ShortCurve:
+    """A mean curve with at most `most` values, for a series that was collected at `steps`."""
+
+    def __init__(self, steps: Steps, most: int) -> None:
+        """Start without runs."""
+        self._spans = Spans.of(int(steps[-1]) + 1, most)
+        self.grid = np.arange(float(self._spans.n_steps))
+        """The steps at which `add` needs the values."""
+        middles = self._spans.means(np.where(np.isin(self.grid, steps), self.grid, np.nan))
+        self._is_kept = ~np.isnan(middles)
+        self.steps = middles[self._is_kept].astype(np.intp)
+        """The middle of the collected steps of each span."""
+        self.sums = RunningSums(len(self.steps))
+
+    def add(self, values: Values) -> None:
+        """Add runs `[n_runs, len(grid)]`. A span with an infinite value gets no mean."""
+        self.sums.add(self._spans.means(_without_signs_of_infinity(values))[:, self._is_kept])
 
 
-def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
-    """Return the range of steps that a final value may fill. Gaps within a run are not filled."""
-    if record.horizon > 1:
-        return record.details.get(LENGTH, length), record.last_held
-    return 0, math.inf
+def _without_signs_of_infinity(values: Values) -> Values:
+    """Make all infinities positive. Opposite ones would average to NaN, and so be left out."""
+    return np.where(np.isinf(values), np.inf, values)
 
 
-def _add(sums: GroupSums, part: RunsInFrame, meanings: Meanings) -> None:
-    sums.names.update(dict.fromkeys(part.names))
-    has_step = np.bincount(part.places[1]) > 0
-    for name in part.columns:
-        if name not in sums.series:
-            sums.series[name] = RunningSums()
-        sums.series[name].add(
-            values_of_runs(part, name, meanings), has_step, part.lengths, part.ends
-        )
+def curves_of_points(runs: AlignedRuns, most: int) -> Iterator[tuple[str, dict[str, ShortCurve]]]:
+    """Yield the label of each point, with its mean curve of each series."""
+    draws = DrawMeans(runs.records)
+    for label, batches in groupby(runs.batches(runs.labels, runs.n_steps), lambda b: b.label):
+        steps = {name: runs.steps(name, [label]) for name in runs.names}
+        curves = {name: ShortCurve(own, most) for name, own in steps.items() if len(own)}
+        for batch in batches:
+            for name, curve in curves.items():
+                values = _without_signs_of_infinity(runs.values(batch, name, curve.grid))
+                curve.add(draws.add(name, batch.records, values)[1])
+        yield label, curves
 
 
-def values_of_runs(part: RunsInFrame, name: str, meanings: Meanings) -> Values:
-    """Return a series as `[n_runs, n_steps]`. Counts become cumulative."""
-    values = np.full((len(part.ends), part.places[1].max() + 1), np.nan)
-    values[part.places] = part.columns[name]
-    if not meanings.of(name).is_count:
-        return values
-    with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
-        return np.where(np.isnan(values), np.nan, np.nancumsum(values, axis=1))
-
-
-def short_curves(
-    steps_of: StepsOf,
-    groups: Sequence[Sequence[RunRecord]],
-    charts: Iterable[tuple[str, Mapping[int, RunningSums]]],
-    most: int,
-) -> dict[tuple[str, int], Curve]:
-    """Return curves of at most `most` values, by series and index of the group.
-
-    The runs of a longer curve are read again, because its length is known only from the sums.
-
-    Args:
-        steps_of: The function that reads the steps of runs.
-        groups: The runs, in groups such as points.
-        charts: For each chart, the name of its series and the sums of its groups, by group index.
-        most: The maximum number of values in a curve.
-    """
-    curves: dict[tuple[str, int], Curve | SpanSums] = {}
-    for name, group_sums in charts:
-        is_recorded = recorded_steps([*group_sums.values()])
-        is_long = len(is_recorded) > most
-        for index, curve in zip(group_sums, finish([*group_sums.values()]), strict=True):
-            curves[name, index] = SpanSums(curve, is_recorded, most) if is_long else curve
-    long_curves = {key: sums for key, sums in curves.items() if isinstance(sums, SpanSums)}
-    if long_curves:
-        meanings = meanings_of(record for group in groups for record in group)
-        for part in runs_in_frames(
-            steps_of, groups, {name for name, _ in long_curves}.intersection
-        ):
-            for name in part.columns:
-                sums = long_curves.get((name, part.group))
-                if sums:
-                    sums.add(values_of_runs(part, name, meanings), part.lengths, part.ends)
-    return {
-        key: entry if isinstance(entry, Curve) else entry.curve() for key, entry in curves.items()
-    }
+def curves_of_runs(
+    runs: AlignedRuns, most: int
+) -> Iterator[tuple[RunRecord, dict[str, ShortCurve]]]:
+    """Yield each run with its own curve of each series, which ends when the run ends."""
+    for batch in runs.batches(runs.labels, runs.n_steps):
+        for row, run in enumerate(batch.records):
+            curves = {}
+            for name, values in batch.series.items():
+                steps = np.flatnonzero(~np.isnan(values[row]))
+                if len(steps):
+                    curves[name] = ShortCurve(steps, most)
+                    curves[name].add(values[[row], : steps[-1] + 1])
+            yield run, curves

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -11,8 +11,7 @@ import numpy as np
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.results.records.state_counts import COUNTERS, with_zero_counts
-from quorumlab.sim_core.results.records.units import converted_series
+from quorumlab.sim_core.results.series.stored_series import series_of
 from quorumlab.sim_core.settings.metrics.names import COLUMNS, under_own_names
 from quorumlab.sim_core.text.escaping import as_text, fits_one_column
 
@@ -20,7 +19,6 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.store import Ledger
-    from quorumlab.sim_core.runs.steps.series import Series
 
 StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
 """Yields parts of a `steps_frame` that has at least these runs, in order. No run is split."""
@@ -32,10 +30,13 @@ LONG_TEXT = 64
 """In a table of steps, longer settings are categorical, so that rows do not copy the string."""
 
 
-def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
+def steps_frame(
+    ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
+) -> pd.DataFrame:
     """Return a row per run and step with its metrics; undefined values are NaN.
 
-    Columns `run_id`, `label` and `replicate` come first.
+    Columns `run_id`, `label` and `replicate` come first. If `names` has the stored names of some
+    series, the others may be left out.
     """
     import pandas as pd
 
@@ -47,7 +48,7 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     for run in records:  # of several experiments, which may share runs
         groups.setdefault((run.config["model"], run.last_held), {})[run.number] = run
     steps = [
-        _steps(ledger, model, group).assign(horizon=horizon)
+        _steps(ledger, model, group, names).assign(horizon=horizon)
         for (model, horizon), group in groups.items()
     ]
     all_steps = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
@@ -55,16 +56,18 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     return frame.drop(columns=["run", "horizon"]).reset_index(drop=True)
 
 
-def steps_in_parts(ledger: Ledger, records: Sequence[RunRecord]) -> Iterator[pd.DataFrame]:
+def steps_in_parts(
+    ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
+) -> Iterator[pd.DataFrame]:
     """Yield the `steps_frame` of a few runs at a time, or one empty frame if no run has steps."""
     is_empty = True
     for part in _parts(records):
-        steps = steps_frame(ledger, part)
+        steps = steps_frame(ledger, part, names)
         if len(steps):
             is_empty = False
             yield steps
     if is_empty:
-        yield steps_frame(ledger, records[:1])
+        yield steps_frame(ledger, records[:1], names)
 
 
 def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
@@ -78,11 +81,11 @@ def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
             n_values = 0
 
 
-def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.DataFrame:
+def _steps(
+    ledger: Ledger, model: str, records: Mapping[int, RunRecord], names: Collection[str] | None
+) -> pd.DataFrame:
     """Return the columns `run` and `step`, and one for each series of a model's runs."""
     import pandas as pd
-
-    from quorumlab.sim_core.ledger.stored_runs.series import read_series
 
     horizons = {number: record.steps for number, record in records.items()}
     model_steps = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))
@@ -92,12 +95,11 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     lengths = list[int]()
     buffers: dict[str, array[float]] = {}
     n_rows = 0
-    for run, series in _with_empty_runs(read_series(ledger, horizons), records):
-        complete = with_zero_counts(series, records[run].details)
-        for name, values in converted_series(complete, records[run].stored.scales).items():
+    for record, series in series_of(ledger, list(records.values()), names):
+        for name, values in series.items():
             _filled_up(buffers.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
-        numbers.append(run)
-        lengths.append(max(map(len, complete.values()), default=0))
+        numbers.append(record.number)
+        lengths.append(max(map(len, series.values()), default=0))
         n_rows += lengths[-1]
     columns = {name: np.frombuffer(_filled_up(buffers[name], n_rows)) for name in sorted(buffers)}
     sizes = np.array(lengths, dtype=int)
@@ -113,17 +115,6 @@ def _filled_up(column: array[float], n_rows: int) -> array[float]:
     if len(column) < n_rows:
         column.extend(array("d", [np.nan]) * (n_rows - len(column)))
     return column
-
-
-def _with_empty_runs(
-    read: Iterable[tuple[int, Series]], records: Mapping[int, RunRecord]
-) -> Iterator[tuple[int, Series]]:
-    """Yield the stored series of runs, then the runs without any because of empty counters."""
-    empty = {number for number, record in records.items() if COUNTERS in record.details}
-    for number, series in read:
-        empty.discard(number)
-        yield number, series
-    yield from ((number, {}) for number in sorted(empty))
 
 
 def swept_settings(records: Sequence[RunRecord], taken: Container[str]) -> pd.DataFrame:

@@ -34,9 +34,10 @@ from quorumlab.tasks.mlflow.contents.curves import (
     FEW_POINTS,
     FEWER_ROWS,
     MAX_ROWS,
+    Subject,
     Thinned,
     Value,
-    mean_curves,
+    step_curves,
     system_metrics,
 )
 from quorumlab.tasks.mlflow.contents.descriptions import first_error, own_parameters, with_error
@@ -181,7 +182,7 @@ def contents_of(
         return [whole(params=params[0] | fitted, tags=tags)]
     tables = _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
-    point_curves = _Curves(steps_of, list(ended.values()), rows)
+    point_curves = _Curves(steps_of, results.records, rows, of_points=True)
     keys_by_outcome = _outcome_keys(results)
     keys = keys_by_outcome | {
         name: key for name, key in _metric_keys(results).items() if name not in keys_by_outcome
@@ -196,18 +197,21 @@ def contents_of(
             tags=settings[index].tags
             | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
             parent=WHOLE,
-            curves=partial(point_curves.values, number),
+            curves=partial(point_curves.values, records[0].label, records),
             texts=partial(tables.texts, records[0].label),
             lacks_runs=index in incomplete,
             note=with_error(own_parameters(params[index]), first_error(records)),
         )
-        for number, (index, records) in enumerate(ended.items())
+        for index, records in ended.items()
     ]
-    runs = [(point, record) for point in points if replicates for record in point.records]
-    replicate_curves = _Curves(steps_of, [[record] for _, record in runs], rows)
+    run_curves = _Curves(steps_of, results.records, rows, of_points=False)
     nested = [
-        _replicate_content(*run, keys, partial(replicate_curves.values, n))
-        for n, run in enumerate(runs)
+        _replicate_content(
+            point, run, keys, partial(run_curves.values, (run.label, run.run_id), [run])
+        )
+        for point in points
+        if replicates
+        for run in point.records
     ]
     tags = _common_items(point.tags for point in points)
     metrics = dict.fromkeys(keys_by_outcome.values(), math.nan)  # see `names.py` for the reason
@@ -379,18 +383,22 @@ class _Tables:
 
 @dataclass(frozen=True)
 class _Curves:
-    """The curves of groups of runs. All groups are read when the first curve is requested."""
+    """The curves of points or of single runs. All are read when the first curve is requested."""
 
     steps_of: StepsOf
-    groups: Sequence[Sequence[RunRecord]]
+    records: Sequence[RunRecord]
     rows: int
+    of_points: bool
 
     @cached_property
-    def _thinned(self) -> dict[int, Thinned]:
-        finished = list(map(runs_of_whole_points, self.groups))
-        return mean_curves(self.steps_of, finished, self.rows)
+    def _thinned(self) -> dict[Subject, Thinned]:
+        if self.of_points:
+            finished = runs_of_whole_points(self.records)
+        else:
+            finished = [run for run in self.records if run.state == State.FINISHED]
+        return step_curves(self.steps_of, finished, self.rows, of_points=self.of_points)
 
-    def values(self, index: int) -> list[Value]:
-        if (curves := self._thinned.get(index)) is None:
+    def values(self, subject: Subject, runs: Sequence[RunRecord]) -> list[Value]:
+        if (curves := self._thinned.get(subject)) is None:
             return []
-        return curves.values((_start_ms(self.groups[index]) + curves.steps).tolist())
+        return curves.values((_start_ms(runs) + curves.steps).tolist())

@@ -11,11 +11,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.means.intervals import CONFIDENCE
+from quorumlab.sim_core.results.means.intervals import Samples
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
-from quorumlab.sim_core.results.series.running_sums import Curve, RunningSums
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
+from quorumlab.sim_core.results.series.curves import ShortCurve, curves_of_points, curves_of_runs
 from quorumlab.sim_core.results.series.spans import mean_samples
 from quorumlab.sim_core.results.series.steps import StepsOf
+from quorumlab.sim_core.settings.metrics.meanings import Meanings
 from quorumlab.sim_core.text.escaping import mlflow_keys
 from quorumlab.tasks.mlflow.contents.names import BOUNDS
 from quorumlab.tasks.monitoring.sampling import read_resources
@@ -32,6 +34,8 @@ It is lower than `MAX_ROWS`, because writing the curves takes most of the publis
 SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
 Value = tuple[str, float, int, int]
 """Metric, value, milliseconds since 1970, step."""
+Subject = str | tuple[str, str]
+"""The label of a point, or the label and the ID of a run."""
 
 
 class Thinned(NamedTuple):
@@ -52,54 +56,45 @@ class Thinned(NamedTuple):
         ]
 
 
-def mean_curves(
-    steps_of: StepsOf, groups: Sequence[Sequence[RunRecord]], rows: int = MAX_ROWS
-) -> dict[int, Thinned]:
-    """Return the mean and t interval of the main series for each group of runs, by group index.
+def step_curves(
+    steps_of: StepsOf, runs: Sequence[RunRecord], rows: int, *, of_points: bool
+) -> dict[Subject, Thinned]:
+    """Return the mean and t interval of the main series, for each point or for each run.
 
     Runs of one step get no curves, which would only repeat their results.
 
     Args:
         steps_of: Reads the steps of runs.
-        groups: The runs to average, one sequence per group.
+        runs: The finished runs.
         rows: The maximum number of values in a curve.
+        of_points: Whether to average the runs of each point.
     """
-    from quorumlab.sim_core.results.series.curves import short_curves, sum_groups  # imports pandas
-
-    meanings = meanings_of(record for group in groups for record in group)
-    keys: dict[int, dict[str, str]] = {}
-
-    def charts() -> Iterator[tuple[str, dict[int, RunningSums]]]:
-        for index, sums in sum_groups(steps_of, groups, meanings.main):
-            all_keys = mlflow_keys(sums.names, list(BOUNDS))
-            keys[index] = {
-                name: all_keys[name] for name in meanings.main(all_keys) if name in sums.series
-            }
-            yield from ((name, {index: sums.series[name]}) for name in keys[index])
-
-    curves = short_curves(steps_of, groups, charts(), rows)
+    meanings = meanings_of(runs)
+    aligned = AlignedRuns(steps_of, runs, meanings.main)
+    subjects: Iterator[tuple[Subject, dict[str, ShortCurve]]]
+    if of_points:
+        subjects = curves_of_points(aligned, rows)
+    else:
+        subjects = (((run.label, run.run_id), own) for run, own in curves_of_runs(aligned, rows))
     return {
-        index: _with_bounds({key: curves[name, index] for name, key in group_keys.items()})
-        for index, group_keys in keys.items()
-        if any(len(curves[name, index].steps) > 1 for name in group_keys)
+        subject: _with_bounds(curves, meanings)
+        for subject, curves in subjects
+        if any(len(curve.grid) > 1 for curve in curves.values())
     }
 
 
-def _with_bounds(curves: Mapping[str, Curve]) -> Thinned:
-    from scipy.special import stdtrit
-
-    steps = np.unique(np.concatenate([curve.steps for curve in curves.values()]))
-    table = np.full((len(curves), 3, len(steps)), np.nan)
-    for rows, series in zip(table, curves.values(), strict=True):
-        with np.errstate(over="ignore", invalid="ignore", divide="ignore"):  # these become gaps
-            half_width = series.sd / np.sqrt(series.n) * stdtrit(series.n - 1, (1 + CONFIDENCE) / 2)
-            rows[:, np.searchsorted(steps, series.steps)] = (
-                series.mean,
-                series.mean - half_width,
-                series.mean + half_width,
-            )
-    keys = [f"steps/{key}{ending}" for key in curves for ending in ("", *BOUNDS)]
-    return Thinned(keys, steps[::-1], np.concatenate(table)[:, ::-1])
+def _with_bounds(curves: Mapping[str, ShortCurve], meanings: Meanings) -> Thinned:
+    keys = mlflow_keys(curves, list(BOUNDS))
+    names = meanings.main(curves)
+    steps = np.unique(np.concatenate([curves[name].steps for name in names]))
+    table = np.full((len(names), 3, len(steps)), np.nan)
+    for rows, name in zip(table, names, strict=True):
+        curve = curves[name].sums.curve()
+        with np.errstate(over="ignore", invalid="ignore"):  # these become gaps
+            ends = Samples(curve.n, curve.mean, curve.sd).ends(is_binary=False)
+        rows[:, np.searchsorted(steps, curves[name].steps)] = curve.mean, *ends
+    all_keys = [f"steps/{keys[name]}{ending}" for name in names for ending in ("", *BOUNDS)]
+    return Thinned(all_keys, steps[::-1], np.concatenate(table)[:, ::-1])
 
 
 def system_metrics(folder: Path) -> list[Value]:

@@ -1,6 +1,7 @@
 """Tables and curves of steps are the same however few runs are in memory at a time."""
 
 from math import inf, nan
+from types import SimpleNamespace
 
 import numpy as np
 import pandas as pd
@@ -9,8 +10,9 @@ from pandas.testing import assert_frame_equal
 
 from quorumlab import load
 from quorumlab.sim_core.model_interface.simulation import Progress
-from quorumlab.sim_core.results.series import running_sums, steps_file
-from quorumlab.sim_core.results.series.curves import short_curves, sum_groups
+from quorumlab.sim_core.results.series import steps_file
+from quorumlab.sim_core.results.series.aligned_runs import AlignedRuns
+from quorumlab.sim_core.results.series.curves import curves_of_points
 from quorumlab.sim_core.results.series.steps_file import read_steps, write_steps
 from tests.support.commands.inline import run_inline
 from tests.support.own_models.scripted_model import install, scripted
@@ -31,10 +33,13 @@ def curves(series, name="y", most=100, **changes):
         for n, values in enumerate(own)
     ]
     tables = [frame(run, **{name: values}) for run, values in runs]
-    groups = [[run for run, _ in runs if run.label == label] for label in series]
-    sums = {k: own.series[name] for k, own in sum_groups(lambda _: tables, groups, list)}
-    found = short_curves(lambda _: tables, groups, [(name, sums)], most)
-    return {label: found[name, k] for k, label in enumerate(series)}
+    aligned = AlignedRuns(lambda _: tables, [run for run, _ in runs], [name])
+    found = {label: own[name] for label, own in curves_of_points(aligned, most)}
+    is_carried = name in aligned.is_carried
+    return {
+        label: SimpleNamespace(**own.sums.curve()._asdict(), steps=own.steps, is_carried=is_carried)
+        for label, own in found.items()
+    }
 
 
 def test_running_sums_agree_with_numpy_even_if_the_spread_is_tiny():
@@ -47,9 +52,8 @@ def test_running_sums_agree_with_numpy_even_if_the_spread_is_tiny():
     assert curves({"a": [[0.1] * 4] * 7})["a"].sd.tolist() == [0] * 4
 
 
-def test_final_value_stands_in_where_any_point_has_a_value(monkeypatch):
-    monkeypatch.setattr(running_sums, "CARRIED_AT_ONCE", 1)
-    found = curves({"a": [[1], [2, 4]], "b": [[0, 1, nan, 1]]})
+def test_final_value_stands_in_where_the_point_has_a_value():
+    found = curves({"a": [[1], [2, 4, nan, 4]], "b": [[0, 1, nan, 1]]})
     assert (found["a"].steps.tolist(), found["a"].mean.tolist()) == ([0, 1, 3], [1.5, 2.5, 2.5])
     assert (found["a"].is_carried, found["a"].are_events, found["b"].are_events) == (
         (True, False, True)
@@ -103,7 +107,7 @@ def test_reading_the_table_splits_no_run(tmp_path, monkeypatch):
 def test_spans_average_each_run_with_its_final_value():
     found = curves({"a": [[1], [0, 4, 8], [6, nan, 1, 5]]}, most=2)["a"]
     by_hand = np.array([[1, 1], [2, 8], [6, 3]])
-    assert (found.steps.tolist(), found.width, found.is_carried) == ([0, 2], 2, True)
+    assert (found.steps.tolist(), found.is_carried) == ([0, 2], True)
     assert found.mean == pytest.approx(by_hand.mean(axis=0))
     assert found.sd == pytest.approx(by_hand.std(axis=0, ddof=1))
 
