@@ -1,9 +1,8 @@
-"""Read finished runs from the ledger, and analyse their results.
+"""Read the runs of an experiment from the ledger, with every number that an answer may need.
 
-The ledger holds numbers for each run and step. A user asks something else: is this setting better,
-how does the result depend on that factor, and has last night's edit made anything worse? This
-package gets from the numbers to such answers. It never runs or imports a user's model.
-docs/explanation/statistics.md has the mathematics, and the modules say how it is carried out.
+The ledger holds only what the model has reported. This package derives the rest on each read: common
+units, expressions such as `max(ill)`, the outcomes, and the mean of each point. It never runs or
+imports a user's model. `sim_core/inference` tests these numbers, and `sim_core/answers` words them.
 
 Terms
 -----
@@ -16,32 +15,20 @@ Terms
 - An *outcome* is a metric, or an expression such as `max(ill)`, that an answer is about.
 - A *draw* is one set of values of the uncertain inputs. All points get the same draws.
 
-From the ledger to an answer
-----------------------------
+From the ledger to the tables
+-----------------------------
 
 1. `results.collect_results` is the entry point. `stored_runs` creates a `RunRecord` for each run
-   (`records`), in common units (`units`). It also evaluates the expressions that the user has
-   named, on series (`series`) or on tables of agents (`table_metrics`).
-2. If the user has named no metric, `outcomes` chooses the outcomes from the `courses` of some runs.
-3. Runs that are not independent are merged: the seeds of one draw (`per_draw`), and runs that share
-   a measurement of time or memory (`measurements`).
-4. `intervals` computes the means of each point, and the package `comparison` computes verdicts,
-   rankings and the effects of factors. `run_warnings` lists reasons to distrust these results.
-5. `sim_core/answers` turns the results into the answer, tables and charts that every output reads.
+   (`records/`), with the expressions and the outcomes that the user has named (`outcomes/`). These are
+   computed from the runs' `series/` and `tables/`.
+2. `means/` computes the mean of each point, with its interval. `events` has the exact intervals of
+   shares.
+3. If the user has named no outcome, the study's method calls `ExperimentResults.with_outcomes`, which
+   chooses them from the courses of some runs. Every output reads these same results.
+4. `frame` makes the frame with a row for each run. `runs.parquet` and the tables in `views/` are views
+   of it.
 
 For example, an epidemic is run at three values of `contacts`, with five replicates each. Step 1
-gives 15 records. In all of them `ill` rises and falls back to 0, so step 2 chooses `max(ill)`.
-Step 4 tests the effect of `contacts` on that peak, and says that the peak of ill rises with it.
-
-Where other questions are decided
----------------------------------
-
-- The effects of an edit: `regression`. The reference of a scheduled experiment: `references`.
-- Whether a model has become slower: `speed_change`. How its time grows with a size: `speed_growth`.
-- Which points a design samples: `designs`. Which points still get replicates: `selection`.
-- Whether a constant is exact or only lacks a seed: `chance`.
-- Whether an intervention has worked: `interventions`.
-- How a run ranks if its event never came: `unreached`.
-- Curves over the steps: `curves` for means, and `bands` for percentiles and differences.
-- The tables that users get: `frames`, `plain_tables`, `batch_rows`, `run_tables` and `steps_file`.
+gives 15 records. In all of them `ill` rises and falls back to 0, so step 3 chooses `max(ill)`. The
+frame then has 15 rows, with the factor `parameters.contacts` and the results `ill` and `max(ill)`.
 """

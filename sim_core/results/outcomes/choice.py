@@ -37,8 +37,8 @@ have been selected by the result.
 3. `_Chooser.ordered` looks at the values. It drops useless proposals, adds the shares of missing
    values and of early ends, and marks outcomes that repeat a setting or another outcome as minor.
 
-The result is a copy of the runs that only the answer uses, so that files such as runs.parquet keep
-their columns. Nothing is stored in the ledger.
+The result is a copy of the runs with the values of all proposals. Tables show only the chosen ones
+(`frame.result_names`). Nothing is stored in the ledger.
 
 Outcomes keep the model's order: the first outcome of each metric, then the additional ones.
 Outcomes that do not depend on the seed follow, because they are usually derived from settings. They

@@ -1,7 +1,7 @@
 """Classify the series of one run as constant, settling, fluctuating, or a single excursion.
 
 The last value describes a series that settles. It says little about an oscillation, where it is
-only the phase, or about an outbreak, which ends at 0 whatever its size. `outcomes.py` uses the
+only the phase, or about an outbreak, which ends at 0 whatever its size. `outcomes/choice.py` uses the
 patterns of some runs to decide which numbers describe a metric.
 
 >>> steps = np.arange(100.0)

@@ -1,4 +1,5 @@
 """The tables that users get in Python.
 
-`plain_tables` has `to_frame()` and `means`, and `batch_rows` has the rows of Mesa's `batch_run`.
+`plain_tables` has `to_frame()`, `means` and `points`, which are views of the frame of runs.
+`batch_rows` has the rows of Mesa's `batch_run`.
 """

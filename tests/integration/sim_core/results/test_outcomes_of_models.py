@@ -98,14 +98,11 @@ def test_fluctuating_series_is_judged_by_its_second_half(plant):
     assert f"rises with gain ({late.iloc[0]:.3g} to {late.iloc[-1]:.3g})" in pasted
 
 
-def test_runs_have_the_metrics_and_comparisons_have_the_outcomes(plant):
+def test_runs_have_metrics_and_outcomes_and_comparisons_have_the_outcomes(plant):
     results = quorumlab.load("plant")
-    names = [
-        *results.runs,
-        *results.points.metric,
-        *plant.runs[0]["metrics"],
-    ]
-    assert not [name for name in names if "(" in name]
+    for names in (results.runs, results.points.metric, plant.runs[0]["metrics"]):
+        assert {"stock", "mean(stock[50:])"} <= {*names}
+        assert {name for name in names if "(" in name} == {"mean(stock[50:])", "std(stock[50:])"}
     for table in (results.effects, results.compare()):
         assert {"stock", "mean(stock[50:])"} & {*table.metric} == {"mean(stock[50:])"}
     for name, title in (("over_stock", "stock"), ("over_cpu_seconds", "cpu seconds")):
