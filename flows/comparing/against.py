@@ -21,7 +21,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.results.outcomes.expressions import expect_named
 from quorumlab.sim_core.results.records.record import metric_names
-from quorumlab.sim_core.results.records.run_warnings import run_doubts
+from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.runs.points.slices import Where, in_words
 from quorumlab.sim_core.runs.run_row import ENDED, State
@@ -102,7 +102,7 @@ def compare_against(
         f"{e.name} has not ended, so this may change" for e in experiments if e.state not in ENDED
     ]
     findings = changes.findings
-    warnings = run_doubts(results.records, is_exact=question.is_deterministic)
+    warnings = run_warnings(results.records, is_exact=question.is_deterministic)
     if where:
         notes.append(f"This is about the points where {in_words(where)}.")
     answer = replace(findings.answer, notes=(*findings.answer.notes, *notes))
@@ -137,7 +137,7 @@ def compare_against(
         question.smallest,
         comparisons=rows,
         left_out=(),
-        warnings=tuple(map(str, warnings)),
+        warnings=tuple(warnings),
     )
     metadata = {"answer": [answer.heading, *answer.texts], "changes": changes.causes}
     return report, metadata | {"notes": [*changes.regression.notes, *changes.of_units, *notes]}

@@ -31,7 +31,7 @@ from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.results.outcomes.expressions import expect_named, with_expressions
 from quorumlab.sim_core.results.outcomes.named import shared_outcomes
 from quorumlab.sim_core.results.records.record import PointOrigin, RunRecord, records_where
-from quorumlab.sim_core.results.records.run_warnings import run_doubts
+from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.results import collect_results
 from quorumlab.sim_core.results.series.steps import steps_in_parts
 from quorumlab.sim_core.results.stored_runs import shared_units
@@ -191,7 +191,7 @@ def compare_experiments(
     title = ", ".join(names)
     assert report is not None
     notes += [*_caveats(selected_records, report), *table_notes]
-    warnings = run_doubts(selected_records, is_exact=question.is_deterministic)
+    warnings = run_warnings(selected_records, is_exact=question.is_deterministic)
     page = replace(page, warnings=warnings, footnotes=notes)
     if opening:
         console.print(opening, style="dim", markup=False)

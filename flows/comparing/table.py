@@ -104,7 +104,8 @@ def compare_table(
     report = compare(table.runs, table.labels, question)
     warnings = list(table.warnings)
     if any(ONLY_IF_EXACT in comparison.cautions for comparison in report.comparisons):
-        warnings.append(f"{ONLY_IF_EXACT.text}. If it has none, pass --deterministic")
+        advice = "If it has none, pass --deterministic"
+        warnings.append(Doubt("only-if-exact", ONLY_IF_EXACT.text, advice=advice))
     report = replace(report, warnings=tuple(warnings))
     if not named(SEEDS, table.seeds):
         report = replace(report, shared=listed(table.seeds))
@@ -114,10 +115,7 @@ def compare_table(
         notes.append(f"{reason}, points are compared as independent samples")
     for note in notes:
         console.print(for_terminal(note))
-    table_warnings = [Doubt("table", text) for text in report.warnings]
-    findings = replace(
-        findings_of_points(table.labels, table.runs, report), warnings=table_warnings
-    )
+    findings = replace(findings_of_points(table.labels, table.runs, report), warnings=warnings)
     findings = of_slice(findings, where or {})
     show_findings(in_detail(findings), console, source)
     if html_file is not None:

@@ -28,8 +28,8 @@ from dataclasses import dataclass, field
 from quorumlab.flows.speed.budget import OutOfTime
 from quorumlab.flows.speed.turns import Show, take_turns
 from quorumlab.sim_core.inference.changes.speed import ALPHA, THRESHOLD, Change, Verdict, change_of
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.simulation import Progress
-from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.timing.findings.same_results import Mismatch, mismatches
 from quorumlab.sim_core.user_models.timing.findings.timings import Turns
@@ -235,5 +235,5 @@ def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sam
 
 def _warning_subjects(codes: Sequence[str], *runs: Progress) -> set[str]:
     stored = (from_stored(entry) for run in runs for entry in run.details.get("warnings", ()))
-    matching = (entry for entry in stored if isinstance(entry, Doubt) and entry.code in codes)
+    matching = (entry for entry in stored if entry.code in codes)
     return {name for warning in matching for name in warning.subjects}

@@ -28,6 +28,7 @@ from quorumlab.sim_core.results.means.intervals import (
     Interval,
 )
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
+from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.inference.over_draws import Uncertainty
@@ -52,7 +53,7 @@ class Report:
     """Advice on choosing another baseline, if several factors vary."""
     rankings: tuple[Ranking, ...] = ()
     """One for each metric that has a direction, if there are three or more points."""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Doubt, ...] = ()
     """The reasons, seen in the model's runs, to distrust the results."""
     is_baseline_chosen: bool = False
     is_reproducible: bool = True
@@ -185,7 +186,7 @@ class Report:
                 }
                 for ranking in self.rankings
             ],
-            "warnings": list(self.warnings),
+            "warnings": list(map(str, self.warnings)),
             "means": {metric: asdict(interval) for metric, interval in self.means.items()},
             **self._further_json(),
         }

@@ -42,8 +42,8 @@ def findings_of(method: Method, so_far: History) -> Findings:
 def warnings_of_runs(method: Method, results: ExperimentResults) -> Sequence[Doubt]:
     """Return those warnings of the runs that bear on a method's answer."""
     if method.traits.warns_of_last_values:
-        return [*last_value_doubts(results.records), *results.doubts]
-    return results.doubts
+        return [*last_value_doubts(results.records), *results.warnings]
+    return results.warnings
 
 
 def stored_results(ledger: Ledger, experiment: Experiment) -> ExperimentResults:

@@ -143,7 +143,7 @@ class Project(Capability):
         """Return a run's stored details as they hold for one of the points that share the run."""
         return details
 
-    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt | str]:
+    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
         """Return warnings about a whole experiment, given the `Progress.details` of its runs."""
         return ()
 

@@ -16,7 +16,7 @@ from quorumlab.sim_core.results.means.intervals import (
 )
 from quorumlab.sim_core.results.outcomes.stored_choice import with_stored_outcomes
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of, records_where
-from quorumlab.sim_core.results.records.run_warnings import run_doubts
+from quorumlab.sim_core.results.records.run_warnings import run_warnings
 from quorumlab.sim_core.results.records.units import Units
 from quorumlab.sim_core.results.series.steps import steps_frame, with_settings
 from quorumlab.sim_core.results.stored_runs import run_records
@@ -125,14 +125,9 @@ class ExperimentResults:
         return with_settings(steps_frame(self._ledger, self.records), self.records)
 
     @cached_property
-    def doubts(self) -> list[Doubt]:
+    def warnings(self) -> list[Doubt]:
         """The warnings that the runs raise about the results."""
-        return run_doubts(self.reported.records)
-
-    @cached_property
-    def warnings(self) -> list[str]:
-        """The messages of `doubts`."""
-        return list(map(str, self.doubts))
+        return run_warnings(self.reported.records)
 
     @property
     def labels(self) -> list[str]:

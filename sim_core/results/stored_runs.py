@@ -17,7 +17,6 @@ from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubt
 from quorumlab.sim_core.ledger.earlier.releases import EARLIER_RELEASE, is_before_0_8
 from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
@@ -122,7 +121,7 @@ def run_records(
         titles=_own_section(experiment, TITLES),
         reports_length=any(LENGTH in (row.summary or ()) for row in rows),
     )
-    doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
+    doubts = [*units.warnings(), *_doubts_about(experiment, rows)]
     maker = _RecordMaker(experiment, labels, values, units, meanings, comparison)
     records: list[RunRecord] = []
     rows.reverse()
@@ -308,7 +307,7 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
         text = f"{name} lacks the result of {n_open:,} of its runs; to get them: quorumlab resume {name}"
         yield Doubt("unfinished", text, (name,))
     model = Project.of(stored_model(config["model"]))
-    yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
+    yield from model.caveats_of(config, (row.details for row in rows))
     if not model.is_current(config) and is_before_0_8(experiment.environment):
         yield EARLIER_RELEASE
     yield from model.shared_seed_doubts(seeds_of_points(experiment, rows))

@@ -38,6 +38,7 @@ from quorumlab.sim_core.tables.points import expect_single_runs
 from quorumlab.sim_core.tables.request import ROW, Request
 from quorumlab.sim_core.tables.roles import Roles
 from quorumlab.sim_core.tables.structure import Structure
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
 FEWEST_STEPS = {"t": 10, "": 5}
@@ -60,7 +61,7 @@ class Reading:
     """Columns that only number the rows, or follow from such a column."""
     may_pair: list[str] = field(default_factory=list)
     """Columns that number the runs of each point alike, as seeds would."""
-    warnings: list[str] = field(default_factory=list)
+    warnings: list[Doubt] = field(default_factory=list)
 
 
 def reading_of(cells: Cells, roles: Roles, request: Request) -> Reading:
@@ -96,7 +97,7 @@ class _Table:
         self.free = [n for n in cells.names if n not in (*roles.points, *roles.runs, *asked)]
         self.results = [n for n in cells.numeric if n in asked] or roles.metrics
 
-    def expect_no_other_setting(self, runs: Sequence[str] = ()) -> list[str]:
+    def expect_no_other_setting(self, runs: Sequence[str] = ()) -> list[Doubt]:
         """Return a warning if the runs of a point differ in what looks like a setting.
 
         Raises:
@@ -120,7 +121,7 @@ class _Table:
             return []
         what = f"runs of one point differ in {listed(found)}, which may be a setting"
         if self.request.points:
-            return [f"{what}. If it is, add it to --point"]
+            return [Doubt("mixed-points", what, advice="If it is, add it to --point")]
         choices = {"if it is": self._command(found), "if it is a result": self._command()}
         raise _unclear(what, choices, subject="what one point is")
 

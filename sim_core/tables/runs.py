@@ -45,6 +45,7 @@ from quorumlab.sim_core.tables.row_numbers import without_row_numbers
 from quorumlab.sim_core.tables.steps import Reduced, clash, reduce_rows
 from quorumlab.sim_core.tables.structure import Structure
 from quorumlab.sim_core.tables.wide import long_form
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
 # An outlier is this many times as far from the median as any other run of its point.
@@ -70,7 +71,7 @@ class TableResults:
     n_folds: int | None
     """Number of folds, if the runs are those of a cross-validation."""
     notes: list[str]
-    warnings: list[str]
+    warnings: list[Doubt]
 
     @property
     def labels(self) -> list[str]:
@@ -142,7 +143,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         *reading.warnings,
         *reduced.warnings,
         *(() if has_draws else _unused_columns(cells, reduced.rows, roles, reading, request)),
-        *_doubtful_values(runs, metrics),
+        *_suspect_values(runs, metrics),
     ]
     return TableResults(
         runs, metrics, roles.seeds, n_folds if n_folds > 1 else None, notes + left_out, warnings
@@ -369,7 +370,7 @@ def _value(cell: str) -> float | str:
 
 def _unused_columns(
     cells: Cells, rows: pd.DataFrame, roles: Roles, reading: Reading, request: Request
-) -> Iterator[str]:
+) -> Iterator[Doubt]:
     """Yield warnings about columns that make the rows of a point more than plain replicates."""
     shape = Structure(rows, None)
     whole = Structure(cells.frame, None)
@@ -377,20 +378,21 @@ def _unused_columns(
     if reading.runs is not None:  # what changes within a run is no setting
         mixed = [name for name in mixed if not whole.varies(name, [*roles.points, *reading.runs])]
     if mixed:
-        yield (
-            f"runs of one point differ in {listed(mixed)}, but count as replicates. "
-            "Add settings to --point, or to --seed to pair by them"
-        )
+        text = f"runs of one point differ in {listed(mixed)}, but count as replicates"
+        advice = "Add settings to --point, or to --seed to pair by them"
+        yield Doubt("mixed-points", text, advice=advice)
     if roles.points and median(shape.sizes(roles.points)) >= MIN_RUNS_FOR_STRAY:
         for row in rows.index[~rows.duplicated(roles.points, keep=False)][:MAX_ROWS_NAMED]:
-            yield f"data row {row} is the only run of its point. Check its {listed(roles.points)}"
+            text = f"data row {row} is the only run of its point. Check its {listed(roles.points)}"
+            yield Doubt("stray-row", text)
     for name in [] if request.metrics else cells.names:
         is_unused = name not in (*cells.numeric, *roles.points, *roles.runs, *reading.members)
         if is_unused and not named(layouts.IDENTIFIERS, [name]) and any(map(is_number, rows[name])):
-            yield f"column {name!r} is not compared, because most of its cells are not numbers"
+            text = f"column {name!r} is not compared, because most of its cells are not numbers"
+            yield Doubt("column-not-numbers", text)
 
 
-def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[str]:
+def _suspect_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[Doubt]:
     """Yield warnings about cells without a value, two spellings of a point, and extreme outliers."""
     points: dict[str, list[RunRecord]] = {}
     for run in runs:
@@ -404,13 +406,15 @@ def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Itera
             rows = ", ".join(map(str, empty[:MAX_ROWS_NAMED]))
             if rest > 0:
                 rows += f" and {rest} more"
-            yield f"{metric} has no value in data {'rows' if len(empty) > 1 else 'row'} {rows}"
+            text = f"{metric} has no value in data {'rows' if len(empty) > 1 else 'row'} {rows}"
+            yield Doubt("empty-cells", text)
     spellings: dict[object, str] = {}
     for label, own in points.items():
         levels = (x.lower() if isinstance(x, str) else x for x in own[0].point.values())
         first = spellings.setdefault(tuple(levels), label)
         if first != label:
-            yield f"{first} and {label} count as two points. If they are the same point, use the same spelling"
+            text = f"{first} and {label} count as two points. If they are the same point, use the same spelling"
+            yield Doubt("two-spellings", text)
         for metric in metrics:
             given = ((run.number, run.metrics[metric]) for run in own)
             values = {row: v for row, v in given if v is not None and math.isfinite(v)}
@@ -421,4 +425,5 @@ def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Itera
                 (abs(v - centre), r) for r, v in values.items()
             )
             if largest > OUTLIER_FACTOR * second > 0 and largest > NEAR * abs(centre):
-                yield f"data row {row}: {metric} is {values[row]:g}, far from the other runs of {label}"
+                text = f"data row {row}: {metric} is {values[row]:g}, far from the other runs of {label}"
+                yield Doubt("outlier", text)

@@ -24,6 +24,7 @@ from quorumlab.sim_core.tables.numbers import TRUTH, is_number, numbers_of
 from quorumlab.sim_core.tables.reading import Reading
 from quorumlab.sim_core.tables.roles import Roles
 from quorumlab.sim_core.tables.structure import Structure
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
 
@@ -36,7 +37,7 @@ class Reduced(NamedTuple):
     courses: dict[str, list[Course | None]]
     notes: list[str]
     """Notes for the user. The first note says what a run is."""
-    warnings: Sequence[str] = ()
+    warnings: Sequence[Doubt] = ()
     on_last_step: str = ""
     """The note that a column stands for its last value, if any does."""
 
@@ -106,10 +107,11 @@ def _of_several_rows(
             values[metric] = numbers.groupby(run).mean().tolist()
             n_empty = int(numbers.isna().sum())
             if n_empty:
-                warnings.append(
+                text = (
                     f"{name} has no value in {n_empty:,} of {len(numbers):,} rows, first in data "
                     f"row {numbers.isna().idxmax()}. The means of the runs leave these out"
                 )
+                warnings.append(Doubt("empty-cells", text))
             continue
         groups = numbers.groupby([run, at])
         if reading.is_averaged and groups.nunique().max() > 1:

@@ -8,7 +8,9 @@ A thousand runs may give the same warning about different metrics. As sentences,
 merged by guessing which words are names. A `Doubt` keeps its cause, its wording and its subjects
 apart, so `merged` can make one warning of them: "a is late. Likewise for b, c."
 
-Earlier releases stored warnings as sentences. `ledger/earlier/plain_warnings.py` does the guessing for those.
+A warning is stored as the JSON of its fields. Earlier releases stored sentences, and plug-ins may give
+them. `ledger/earlier/plain_warnings.py` converts these when they are read, and does the guessing for them.
+A warning becomes a string again only in an output.
 """
 
 from __future__ import annotations
@@ -103,11 +105,6 @@ class Doubt:
     def from_json(cls, fields: Mapping[str, Any]) -> Doubt:
         """Return the doubt that `to_json` was called on."""
         return cls(**{**fields, "subjects": tuple(fields["subjects"])})
-
-
-def from_stored(warning: Mapping[str, Any] | str) -> Doubt | str:
-    """Return a stored warning. Those of plug-ins and of earlier releases may be plain text."""
-    return Doubt.from_json(warning) if isinstance(warning, Mapping) else warning
 
 
 def merged(doubts: Iterable[Doubt]) -> list[Doubt]:

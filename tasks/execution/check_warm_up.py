@@ -32,6 +32,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.capabilities import Branching
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTION, WRITTEN_AGAIN
@@ -41,7 +42,7 @@ from quorumlab.sim_core.runs.steps.series import decode_values
 from quorumlab.sim_core.runs.worker.batch import RunError
 from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.sim_core.system.log import BothLoggers
-from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.warm_up_verdict import DIFFERS, UNCHECKED, Finding, Verdict

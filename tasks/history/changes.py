@@ -112,7 +112,7 @@ def changes_since(
     ]
     heading = f"{new} against {old}: {some(causes) if causes else 'the same files'}"
     findings = findings_of_changes(heading, regression, before, after, question.alpha)
-    unit_warnings = list(units.warnings())
+    unit_warnings = list(map(str, units.warnings()))
     answer = replace(findings.answer, notes=(*findings.answer.notes, *unit_warnings))
     findings = replace(findings, answer=answer)
     return Changes(causes, regression, findings, before, unit_warnings, after, older)

@@ -107,7 +107,7 @@ def judge_night(
     """
     name = str(config.experiment.name)
     after = collect_results(ledger, name).records
-    night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
+    night = Night(name=name, study=study, notes=tuple(map(str, run_warnings(after))))
     if good := _good_nights(workspace, ledger, study):
         night = night.model_copy(update=_verdict_fields(ledger, good, config, after, night.notes))
     if not night.outcomes:

@@ -49,7 +49,7 @@ def sensitivity(
         questions = questions_of(readable_config(stored))
         findings = questions.sensitivity(History(ledger, stored, results), metrics)
     if as_json:
-        document = findings.documents[SENSITIVITY] | {"warnings": results.warnings}
+        document = findings.documents[SENSITIVITY] | {"warnings": list(map(str, results.warnings))}
         console.print_json(json.dumps(for_json(document)))
     else:
-        show_findings(replace(findings, warnings=results.doubts), console, experiment)
+        show_findings(replace(findings, warnings=results.warnings), console, experiment)

@@ -1,4 +1,4 @@
-"""Merge warnings that are plain text, as earlier releases have stored them and their plug-ins give them.
+"""Read and merge warnings that are plain text, as earlier releases have stored them and their plug-ins give them.
 
 A `Doubt` says what its cause and its subjects are, but a sentence does not. So this module guesses
 that two sentences have one cause in either of two cases:
@@ -14,7 +14,8 @@ The constants below keep short sentences from being merged by chance.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from quorumlab.sim_core.errors import as_sentence
 from quorumlab.sim_core.text.doubts import Doubt
@@ -38,35 +39,36 @@ COMMA = re.compile(r", (?![^()]*\))")
 MORE = re.compile(r" and (?:others|[\d,]+ more)$")
 
 
-def as_doubt(warning: Doubt | str) -> Doubt:
-    """Return a warning with a code."""
-    if isinstance(warning, Doubt):
-        return warning
+def from_stored(warning: Mapping[str, Any] | str) -> Doubt:
+    """Return the warning for the JSON of its fields, or for a sentence."""
+    if not isinstance(warning, str):
+        return Doubt.from_json(warning)
     return Doubt(next((code for words, code in CODES.items() if words in warning), PLAIN), warning)
 
 
-def as_doubts(warnings: Iterable[Doubt | str]) -> list[Doubt]:
-    """Return warnings in order. A plain one takes in all that differ from it only in what they name.
+def says_not_kept(warning: Doubt, name: str) -> bool:
+    """Return whether a warning is a sentence which says that a result was dropped."""
+    text = warning.message
+    return warning.code == PLAIN and text.startswith("Not kept") and name in text
 
-    That includes doubts, since an experiment may have runs of several releases.
 
-    >>> print(*as_doubts(["Not kept for now: a, b.", "Not kept for now: b, c."]))
+def with_sentences_merged(warnings: Iterable[Doubt]) -> list[Doubt]:
+    """Return warnings in order. A sentence takes in all that differ from it only in what they name.
+
+    That includes warnings with fields, since an experiment may have runs of several releases.
+
+    >>> print(*with_sentences_merged(from_stored(f"Not kept for now: {x}, b.") for x in "ac"))
     Not kept for now: a, b, c.
-    >>> print(*as_doubts(f"{name} was read twice in one step." for name in "abc"))
+    >>> print(*with_sentences_merged(from_stored(f"{x} was read twice in one step.") for x in "abc"))
     a was read twice in one step. Likewise for b, c.
     """
     distinct = dict.fromkeys(warnings)
-    plain = [each for each in distinct if isinstance(each, str)]
-    groups: dict[Doubt | str, list[Doubt]] = {}
+    plain = [each for each in distinct if each == from_stored(each.message)]
+    groups: dict[Doubt, list[Doubt]] = {}
     for warning in distinct:
-        first = next((text for text in plain if _have_one_cause(text, str(warning))), warning)
-        groups.setdefault(first, []).append(as_doubt(warning))
+        alike = (each for each in plain if _have_one_cause(each.message, str(warning)))
+        groups.setdefault(next(alike, warning), []).append(warning)
     return [_joined(group) for group in groups.values()]
-
-
-def one_for_each_cause(warnings: Iterable[str]) -> list[str]:
-    """Return the sentences of `as_doubts`."""
-    return list(map(str, as_doubts(warnings)))
 
 
 def _joined(group: Sequence[Doubt]) -> Doubt:

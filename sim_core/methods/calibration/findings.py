@@ -98,17 +98,12 @@ class Calibration:
     estimates: tuple[Estimate, ...]
     predictions: tuple[Prediction, ...]
     rounds: tuple[RoundProgress, ...]
-    doubts: tuple[Doubt, ...]
+    warnings: tuple[Doubt, ...]
     priors: Mapping[str, Factor] = field(repr=False)
     draws: Mapping[str, Sequence[Any]] = field(repr=False)
     """Equally weighted values of each parameter and fitted spread."""
     n_failed: int = 0
     """Runs that raised an error, or gave no finite value for an observation."""
-
-    @property
-    def warnings(self) -> tuple[str, ...]:
-        """The doubts as sentences."""
-        return tuple(map(str, self.doubts))
 
     @property
     def posterior(self) -> dict[str, Sequence[Any]]:
@@ -161,7 +156,7 @@ class Calibration:
     def to_json(self) -> dict[str, Any]:
         """Return the content of `calibration.json`."""
         lists = ("estimates", "predictions", "rounds")
-        hidden = (*lists, "priors", "draws", "doubts")
+        hidden = (*lists, "priors", "draws")
         plain_parts = {k: v for k, v in vars(self).items() if k not in hidden}
-        plain_parts["warnings"] = self.warnings
+        plain_parts["warnings"] = tuple(map(str, self.warnings))
         return plain_parts | {name: list(map(asdict, getattr(self, name))) for name in lists}

@@ -71,7 +71,7 @@ def calibration_of(
         ),
         predictions=tuple(_predictions(fit, predicted)) if len(predicted) else (),
         rounds=tuple(_rounds(fit, has_failed)),
-        doubts=tuple(warnings),
+        warnings=tuple(warnings),
         priors=fit.priors,
         draws=values,
         n_failed=int(has_failed.sum()),

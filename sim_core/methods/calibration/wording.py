@@ -43,7 +43,7 @@ def findings_of_fit(fit: Calibration, name: str, config: ExperimentConfig) -> Fi
     n_fitted = len(fit.posterior)
     return Findings(
         answer,
-        warnings=fit.doubts,
+        warnings=fit.warnings,
         tables=lambda names: list(_tables(fit, names)),
         charts=charts,
         methods=list(_methods(fit, config)),
@@ -137,4 +137,4 @@ def _methods(fit: Calibration, config: ExperimentConfig) -> Iterator[Sentence]:
     yield f"We report posterior means with central 95 % intervals, and checked the fit with {fit.n_fresh_runs:,} further runs from the posterior."
     if fit.n_failed:
         yield f"Of {fit.n_runs:,} runs, {fit.n_failed:,} gave no result and counted against their parameters."
-    yield from (as_limitation(doubt) for doubt in fit.doubts if doubt.code != "failed-runs")
+    yield from (as_limitation(doubt) for doubt in fit.warnings if doubt.code != "failed-runs")

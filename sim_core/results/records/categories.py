@@ -25,6 +25,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
+from quorumlab.sim_core.ledger.earlier.plain_warnings import says_not_kept
 from quorumlab.sim_core.results.records.record import RunRecord, with_metrics
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings.metrics.expressions import parse_threshold
@@ -172,7 +173,7 @@ def _share(run: RunRecord, name: str, value: str, coded: Collection[str]) -> flo
     return None if any(_says_not_kept(warning, name) for warning in run.caveats.of_model) else 0.0
 
 
-def _says_not_kept(warning: Doubt | str, name: str) -> bool:
-    if isinstance(warning, str):  # a stored warning may be a string
-        return warning.startswith("Not kept") and name in warning
-    return warning.code == "not-kept" and (name in warning.subjects or warning.has_more)
+def _says_not_kept(warning: Doubt, name: str) -> bool:
+    if warning.code == "not-kept":
+        return name in warning.subjects or warning.has_more
+    return says_not_kept(warning, name)

@@ -20,19 +20,20 @@ from itertools import chain
 from operator import attrgetter
 from typing import Any, NamedTuple
 
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.results.records.courses import Course
 from quorumlab.sim_core.results.records.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.slices import Where, selected, settings_of_point
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, merged
-from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.text.doubts import Doubt
 
 
 class Caveats(NamedTuple):
     """The warnings of a run. The run's `details` hold their messages."""
 
-    of_model: tuple[Doubt | str, ...] = ()
+    of_model: tuple[Doubt, ...] = ()
     of_analysis: tuple[Doubt, ...] = ()
     """Warnings that the analysis has added. Their messages already cover all runs."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubts
+from quorumlab.sim_core.ledger.earlier.plain_warnings import with_sentences_merged
 from quorumlab.sim_core.results.events import are_events
 from quorumlab.sim_core.results.records.categories import share_outcomes
 from quorumlab.sim_core.results.records.chance import replicates_differ, uses_no_randomness
@@ -18,12 +18,7 @@ LAST_VALUE = "last-value"
 ONLY_CATEGORIES = "only-categories"
 
 
-def run_warnings(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[str]:
-    """Return the messages of `run_doubts`."""
-    return list(map(str, run_doubts(records, is_exact=is_exact)))
-
-
-def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[Doubt]:
+def run_warnings(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[Doubt]:
     """Return a warning for each problem in the runs, and one if the replicates are identical.
 
     `is_exact` declares that the model has no randomness, even if the runs' settings do not say so.
@@ -56,7 +51,9 @@ def last_value_doubts(records: Sequence[RunRecord]) -> list[Doubt]:
 
 
 def _of_model(records: Sequence[RunRecord]) -> list[Doubt]:
-    return merged(as_doubts(warning for record in records for warning in record.caveats.of_model))
+    return merged(
+        with_sentences_merged(warning for record in records for warning in record.caveats.of_model)
+    )
 
 
 def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iterator[Doubt]:

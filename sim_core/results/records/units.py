@@ -57,11 +57,7 @@ class Units:
         converted = {name: Fraction(factor) for name, factor in run_factors.items() if factor != 1}
         return {**converted, **dict.fromkeys(self.conflicts)}
 
-    def warnings(self) -> list[str]:
-        """Return the messages of `doubts`."""
-        return list(map(str, self.doubts()))
-
-    def doubts(self) -> list[Doubt]:
+    def warnings(self) -> list[Doubt]:
         """Return one warning about all metrics whose units cannot be converted, if any."""
         if not self.conflicts:
             return []

@@ -22,6 +22,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import Any
 
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, PointSeeds
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.model_process.nested import with_values
@@ -139,7 +140,7 @@ def shared_seed_doubts(points: Sequence[PointSeeds]) -> list[Doubt]:
 def without_seed_doubts(details: dict[str, Any]) -> dict[str, Any]:
     """Return a run's details without the warnings that only its experiment can judge."""
     warnings = details.get("warnings", ())
-    kept = [w for w in warnings if isinstance(w, str) or w["code"] not in OF_EARLIER_RELEASES]
+    kept = [w for w in warnings if from_stored(w).code not in OF_EARLIER_RELEASES]
     return details if len(kept) == len(warnings) else details | {"warnings": kept}
 
 

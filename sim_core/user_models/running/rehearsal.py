@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.simulation import (
     ExecutionOptions,
@@ -18,7 +19,6 @@ from quorumlab.sim_core.model_interface.simulation import (
     Progress,
     Replicate,
 )
-from quorumlab.sim_core.text.doubts import from_stored
 from quorumlab.sim_core.user_models.process.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.process.request import binding_of
 from quorumlab.sim_core.user_models.running.run import ExternalRun

@@ -35,6 +35,7 @@ from pathlib import Path
 import numpy as np
 
 from quorumlab.sim_core.errors import CheckpointMismatch, ModelFailed
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.evidence import (
     MAX_PRINTED_BYTES,
@@ -48,7 +49,7 @@ from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.settings.metrics.names import stored_name
-from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding.detect import with_binding
 from quorumlab.sim_core.user_models.binding.trials.check import Check
@@ -139,8 +140,8 @@ class ExternalRun(SeparateProcess):
         )
         words = self._loaded.description.get("words", ())
         notes = (unmentioned(given, words) for given in self._call.values)
-        self._warnings: list[Doubt | str] = [note for note in notes if note]
-        self._warnings += self._binding.doubts or self._binding.warnings
+        self._warnings: list[Doubt] = [note for note in notes if note]
+        self._warnings += self._binding.doubts or map(from_stored, self._binding.warnings)
         self._why_started_over = self._saved.why_started_over
         self._saves = not is_dry and self._can_save()
         self._verdict = self._saved.verdict
@@ -404,9 +405,9 @@ class ExternalRun(SeparateProcess):
                 self._verdict = self._check.verdict(done, self._ask)
         details |= self._verdict
         warnings += map(from_stored, details.get("warnings", ()))
-        # A checkpoint may hold a warning as plain text, which the resumed run gives again as a `Doubt`.
+        # A checkpoint may hold a warning as plain text, which the resumed run gives again with its code.
         distinct = {str(each): each for each in warnings}.values()
-        stored = [each if isinstance(each, str) else each.to_json() for each in distinct]
+        stored = [each.to_json() for each in distinct]
         return details | {"warnings": stored} if stored else details, collected
 
     def _draws_nothing(self, response: Response) -> bool:

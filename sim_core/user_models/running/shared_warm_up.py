@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.warm_ups import WRITTEN_AGAIN
 from quorumlab.sim_core.model_process.checkpoints.obstacles import (
     NOT_SHARED,
@@ -32,7 +33,7 @@ from quorumlab.sim_core.model_process.checkpoints.obstacles import (
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.model_process.protocol import APPLY, is_own_file
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.user_models.settings.intervention import STEP
@@ -128,7 +129,7 @@ class SharedWarmUp:
     def warnings(self, of_the_model: Iterable[Any]) -> list[Doubt]:
         """Return the run's warnings about its warm-up. Give it up if the model's process has done so."""
         for warning in map(from_stored, of_the_model):
-            if isinstance(warning, Doubt) and warning.code == NOT_SHARED:
+            if warning.code == NOT_SHARED:
                 self.give_up(warning)
         return [*self._appends, *filter(None, [self.obstacle])]
 

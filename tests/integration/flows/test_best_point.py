@@ -66,7 +66,7 @@ def test_incomplete_rule_is_refused(tmp_path, rule, reason):
 def test_single_point_with_identical_replicates_says_so(tmp_path, monkeypatch):
     install(monkeypatch, lambda *_: {"wait": 4.2})
     (warning,) = run_inline(tmp_path, *scripted()).results.warnings
-    assert "identical results" in warning
+    assert "identical results" in str(warning)
 
 
 def test_verdict_on_a_grid_starts_with_the_answer_and_fits_one_screen(tmp_path, monkeypatch):

@@ -10,6 +10,6 @@ def test_replaced_values_are_a_warning(tmp_path):
     outcome = run_inline(
         tmp_path, *traffic, "simulation={nodes: 6, steps: 2}", "experiment.replicates=2"
     )
-    assert (
-        "traffic: 20 of 140 values of dur are not numbers and became 0" in outcome.results.warnings
+    assert "traffic: 20 of 140 values of dur are not numbers and became 0" in map(
+        str, outcome.results.warnings
     )

@@ -150,5 +150,5 @@ def test_sensitivity_design_keeps_its_warning_of_last_values():
     config, _ = compose_experiment([*design, *UNTIL])
     doubt = Doubt("last-value", "A list stands for its last value: {subjects}", ("wait",))
     runs = [record("a", 0, {"wait": 2}, details={"warnings": [doubt.to_json()]})]
-    found = warnings_of_runs(method_of(config), SimpleNamespace(records=runs, doubts=()))
+    found = warnings_of_runs(method_of(config), SimpleNamespace(records=runs, warnings=()))
     assert [each.code for each in found] == ["last-value"]

@@ -32,7 +32,7 @@ from dataclasses import replace
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
-from quorumlab.sim_core.ledger.earlier.plain_warnings import as_doubt
+from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.lengths import OPEN
 from quorumlab.sim_core.model_interface.simulation import Replicate
@@ -40,7 +40,7 @@ from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.runs.same_run import LENGTH, RunContent, compare_contents
 from quorumlab.sim_core.text.causes import last_printed_error
-from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding.trials.reporters import effects_of_reporters
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
@@ -217,7 +217,7 @@ class Check:
             }
             if "length" in done:
                 found |= differing({LENGTH: done["length"]}, {LENGTH: last["length"]}, [LENGTH])
-        if any(as_doubt(from_stored(w)).code == "collected-otherwise" for w in done["warnings"]):
+        if any(from_stored(w).code == "collected-otherwise" for w in done["warnings"]):
             return found, compared  # the run has said that its steps are not those of Mesa's table
         own = {each[STEP]: each for each in self.steps}
         for response in steps:

@@ -36,7 +36,7 @@ def model(*lines, top=""):
 def warnings(*arguments):
     outcome = run(*arguments)
     assert outcome.state == "finished", [record.error for record in outcome.results.records]
-    return " ".join(outcome.results.warnings)
+    return " ".join(map(str, outcome.results.warnings))
 
 
 @pytest.mark.parametrize("program", [SCRIPT, POOL])

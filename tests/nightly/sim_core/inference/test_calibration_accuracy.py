@@ -41,7 +41,7 @@ def test_fit_without_noise_says_whether_more_runs_would_narrow_it():
         lambda v, rng: rng.normal(curve(*v.T[:, :, None]), 0.2), observed, priors, runs=2000
     )
     assert found.estimates[2].sd > 2 * 0.008  # the standard error of least squares
-    assert "more runs would still narrow" in found.warnings[0]
+    assert "more runs would still narrow" in str(found.warnings[0])
 
 
 @pytest.mark.parametrize("task", sbibm.TASKS)

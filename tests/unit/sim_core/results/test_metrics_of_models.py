@@ -68,7 +68,7 @@ def test_warnings_of_uncertain_inputs_are_inherited_unmerged(tmp_path, monkeypat
     with opened(tmp_path) as (_, ledger):
         inputs = {"uncertainty": {"warnings": [doubt.to_json() for doubt in doubts]}}
         ledger.set_experiment("e", config=ledger.experiment("e").config | inputs)
-        assert collect_results(ledger, "e").doubts == doubts
+        assert collect_results(ledger, "e").warnings == doubts
 
 
 def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch):
@@ -77,7 +77,7 @@ def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch
     assert [record.metrics["cost"] for record in findings.records] == [7, inf, None]
     assert findings.main_metrics == ["wait", "metrics.cost", "cost"]
     assert findings.points[0]["cost"].mean == inf
-    assert any("cost is infinite in 1 of 3 runs" in warning for warning in findings.warnings)
+    assert any("cost is infinite in 1 of 3 runs" in str(warning) for warning in findings.warnings)
 
 
 @pytest.mark.parametrize("metric", ["cost", "'max(y)'", "y:lower"])

@@ -169,7 +169,7 @@ def test_members_without_a_value_are_pointed_out():
         lines("p,run,van_id,x a,1,1,2 a,1,2, a,2,1,3 a,2,2,5 b,1,1,7 b,1,2,9 b,2,1,6 b,2,2,8")
     )
     assert [run.metrics["x"] for run in found.runs] == [2, 4, 8, 7]
-    assert "x has no value in 1 of 8 rows, first in data row 2" in found.warnings[0]
+    assert "x has no value in 1 of 8 rows, first in data row 2" in str(found.warnings[0])
 
 
 def test_training_scores_are_no_results_whatever_their_case():

@@ -102,7 +102,7 @@ def test_failed_runs_count_against_their_parameters():
     assert found.estimates[0].mean == pytest.approx(
         stats.norm(0.75, np.sqrt(0.5)).expect(ub=1, conditional=True), abs=0.1
     )
-    assert "100 % of the runs with x of 1 or more, and 0 % of the others" in found.warnings[-1]
+    assert "100 % of the runs with x of 1 or more, and 0 % of the others" in str(found.warnings[-1])
 
 
 def test_spread_of_a_series_is_fitted_without_a_likelihood():
@@ -159,7 +159,7 @@ def test_good_fit_has_no_warning():
 )
 def test_doubt_is_named(simulate, observed, priors, settings, warning):
     found = fitted(simulate, observed, priors, **{"noise": "normal"} | settings)
-    assert any(warning in text for text in found.warnings), found.warnings
+    assert any(warning in str(each) for each in found.warnings), found.warnings
 
 
 def test_precise_data_keep_both_of_two_equal_peaks():

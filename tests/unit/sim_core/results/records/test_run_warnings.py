@@ -5,7 +5,6 @@ import pytest
 from quorumlab.sim_core.model_process.reading.report import Report
 from quorumlab.sim_core.results.records.run_warnings import (
     last_value_doubts,
-    run_doubts,
     run_warnings,
 )
 from quorumlab.sim_core.text.doubts import Doubt
@@ -23,9 +22,13 @@ DOUBTS = {
 
 
 def shown(*texts):
-    return run_warnings(
+    return sentences(
         [record("a", n, {"y": n + 2}, details={"warnings": [text]}) for n, text in enumerate(texts)]
     )
+
+
+def sentences(runs):
+    return list(map(str, run_warnings(runs)))
 
 
 @pytest.mark.parametrize(
@@ -79,13 +82,13 @@ def test_last_value_has_its_code_in_any_release():
         runs = [record("a", 0, {"y": 2}, details={"warnings": stored})]
         (doubt,) = last_value_doubts(runs)
         assert doubt.code == "last-value"
-        assert run_doubts(runs) == []
+        assert run_warnings(runs) == []
 
 
 def test_added_warnings_stay_apart_and_details_have_sentences():
     run = record("a", 0, {"y": 2}, details={"warnings": [of_worker({"a": b"data"})]})
     run = run.with_warnings([Doubt.from_json(of_worker({name: b"data"})) for name in "bc"])
-    assert run_warnings([run]) == run.details["warnings"] == list(map(DROPPED.format, "abc"))
+    assert sentences([run]) == run.details["warnings"] == list(map(DROPPED.format, "abc"))
 
 
 def test_braces_in_plain_text_stay():
@@ -94,14 +97,14 @@ def test_braces_in_plain_text_stay():
 
 def test_stored_warnings_about_settings_are_still_shown():
     runs = [record("a", n, {"y": n + 2}, details={"doubts": DOUBTS}) for n in (0, 1)]
-    assert run_warnings(runs) == [f"{DOUBTS['parameters.a']} Likewise for parameters.b."]
+    assert sentences(runs) == [f"{DOUBTS['parameters.a']} Likewise for parameters.b."]
 
 
 @pytest.mark.parametrize("gets_no_seed", [True, False])
 def test_identical_replicates_get_a_note_that_names_the_seed_only_if_there_is_none(gets_no_seed):
     details = {"seed_advice": "Pass {seed} in the command", "gets_no_seed": gets_no_seed}
     runs = [record("a", 0, {"y": 4.2}), record("a", 1, {"y": 4.2}, details=details)]
-    (note,) = run_doubts(runs)
+    (note,) = run_warnings(runs)
     assert (note.is_note, "seed" in str(note)) == (True, gets_no_seed)
 
 
