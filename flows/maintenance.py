@@ -22,7 +22,7 @@ from quorumlab.flows.deployed.experiment_steps import (
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.recovery.reconcile import reconcile_workspace
 from quorumlab.flows.recovery.replay import replay_run
-from quorumlab.flows.speed.benchmarks.cases import SCHEDULED_NAMES, choose_cases
+from quorumlab.flows.speed.benchmarks.cases import choose_cases
 from quorumlab.flows.stored.clean_up import clean_workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
@@ -60,7 +60,7 @@ def benchmark(
     folder = workspace_folder()
 
     def work(console: Console) -> bool:
-        cases = choose_cases(SCHEDULED_NAMES, None, None)
+        cases = choose_cases((), None, None)
         baseline_file = newest_report(folder, cases)
         if baseline:
             baseline_file = (folder / FOLDER / baseline).with_suffix(".json")

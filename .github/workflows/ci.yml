@@ -46,7 +46,7 @@ jobs:
           python-version: "3.13"
       - run: make setup-dev
       - run: .venv/bin/quorumlab run simulation.nodes=10 simulation.steps=20 experiment.replicates=2
-      - run: .venv/bin/quorumlab benchmark everyday_mesa --scale 0.2 --repeat 1
+      - run: .venv/bin/python -m tests.benchmarks.programs everyday_mesa --scale 0.2 --repeat 1
       - run: .venv/bin/python -m pytest tests/integration/end_to_end/test_other_systems.py
 
   windows:

@@ -18,9 +18,9 @@ from pathlib import Path
 
 import psutil
 
-from quorumlab.flows.speed.benchmarks import workloads
-from quorumlab.flows.speed.benchmarks.shapes import scaled, shapes
 from quorumlab.flows.speed.estimates.totals import Cost
+from tests.benchmarks.programs import workloads
+from tests.benchmarks.programs.shapes import scaled, shapes
 
 MODELS = (Path(workloads.__file__), Path(__file__).with_name("mesa_tools") / "wealth.py")
 UNITS = {"s": 1, "min": 60, "h": 3600, "MB": 1}

@@ -20,8 +20,8 @@ from statistics import median
 from typing import NamedTuple
 
 import quorumlab
-from quorumlab.flows.speed.benchmarks import workloads
 from quorumlab.sim_core.inference.changes.speed import change_of
+from tests.benchmarks.programs import workloads
 
 PR_SET_CHILD_SUBREAPER = 36
 TINY = ("--model", "workloads.py:queue", "parameters.speed=1.2,1.5", "experiment.replicates=20")

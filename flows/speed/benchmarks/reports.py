@@ -13,7 +13,7 @@ import pandas as pd
 
 from quorumlab.flows.speed.benchmarks.measuring import Case
 from quorumlab.sim_core.errors import DataError, UserError
-from quorumlab.sim_core.inference.changes.speed import ALPHA, THRESHOLD, Change, Verdict, change_of
+from quorumlab.sim_core.inference.changes.speed import ALPHA, THRESHOLD, Change, change_of
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import csv_text, for_json
 
@@ -122,14 +122,6 @@ def compare_reports(
                 new_samples, old_samples, is_paired=False, threshold=threshold
             )
     return by_case
-
-
-def changes(
-    before: Mapping[str, Any], report: Mapping[str, Any], threshold: float = REGRESSION
-) -> dict[str, tuple[float, bool]]:
-    """Return each case's slowdown (0.1 for 10 %) and whether it is a regression."""
-    compared = compare_reports(before, report, threshold).items()
-    return {name: (change.ratio - 1, change.verdict == Verdict.SLOWER) for name, change in compared}
 
 
 def trend(medians: Sequence[float]) -> str:

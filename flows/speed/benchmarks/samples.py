@@ -115,22 +115,14 @@ def measure_program(command: Sequence[str], folder: Path) -> Reading:
     return Reading(seconds, usage.peak_rss_mb, usage.processor_seconds, n_bytes / 1e6)
 
 
-def run_module(module: str, *arguments: str, files: Sequence[Path] = ()) -> Reading:
-    """Measure `python -m` in a new folder that holds copies of `files`.
-
-    Raises:
-        QuorumlabError: the program failed.
-    """
-    with TemporaryFolder() as folder:
-        for file in files:
-            shutil.copy(file, folder)
-        return measure_program([sys.executable, "-m", module, *arguments], folder)
-
-
 def run_program(*arguments: str, files: Sequence[Path] = ()) -> Reading:
-    """Measure `quorumlab run` with a new workspace.
+    """Measure `quorumlab run` in a new folder that holds copies of `files`.
 
     Raises:
         QuorumlabError: the command failed.
     """
-    return run_module("quorumlab.flows.cli.main", "run", *arguments, files=files)
+    with TemporaryFolder() as folder:
+        for file in files:
+            shutil.copy(file, folder)
+        command = [sys.executable, "-m", "quorumlab.flows.cli.main", "run", *arguments]
+        return measure_program(command, folder)

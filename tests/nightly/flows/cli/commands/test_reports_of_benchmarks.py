@@ -1,12 +1,16 @@
 """`quorumlab benchmark` keeps its reports, and finds what has become slower."""
 
 import json
+import os
 import sqlite3
+import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 
 import pandas as pd
 
+from tests.benchmarks.programs.cases import ROOT
 from tests.support.commands.program import Program
 
 
@@ -43,16 +47,18 @@ def test_whole_program_is_measured(tmp_path: Path) -> None:
 
 
 def test_shape_is_measured_beside_a_pool_and_logged(tmp_path: Path) -> None:
-    program = Program(tmp_path)
+    workspace = tmp_path / "workspace"
     quick = ("orchestrator=none", "tracking=off", "output.plots=false")
-    options = ("--scale", "0.002", "--repeat", "1", "--output", "one.json")
-    done = program.run("benchmark", "shape_points", *quick, *options)
+    options = ("--scale", "0.002", "--repeat", "1", "--output", tmp_path / "one.json")
+    command = [sys.executable, "-m", "tests.benchmarks.programs", "shape_points", *quick, *options]
+    variables = os.environ | {"QUORUMLAB_WORKSPACE": str(workspace)}
+    done = subprocess.run(command, cwd=ROOT, env=variables, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     ours, pool = json.loads((tmp_path / "one.json").read_text())["results"]
     assert ours["name"] == f"shape_points x0.002 {' '.join(quick)}"
     assert ours["ratio"]["to"] == pool["name"] == "pool_points x0.002"
     assert ours["disk_mb"] > pool["disk_mb"] > 0
-    with closing(sqlite3.connect(program.workspace / "mlflow.db")) as tracking:
+    with closing(sqlite3.connect(workspace / "mlflow.db")) as tracking:
         logged = dict(tracking.execute("SELECT key, value FROM metrics").fetchall())
     for figure in ("driver_seconds", "peak_rss_mb", "disk_mb"):
         assert logged[f"{pool['name']}.{figure}"] == pool[figure]

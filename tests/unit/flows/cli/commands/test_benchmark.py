@@ -11,9 +11,9 @@ import pandas as pd
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.speed.benchmarks.cases import CASES, choose_cases
+from quorumlab.flows.speed.benchmarks.cases import choose_cases
 from quorumlab.flows.speed.benchmarks.measuring import Case, measure
-from quorumlab.flows.speed.benchmarks.reports import changes, read_report, write_report
+from quorumlab.flows.speed.benchmarks.reports import compare_reports, read_report, write_report
 from quorumlab.sim_core.errors import DataError, QuorumlabError, UserError
 from tests.support.commands.inline import call
 
@@ -50,12 +50,16 @@ def test_statistics_leave_out_the_warm_up_and_failures() -> None:
         report(None)
 
 
+def is_slower(before: dict[str, Any], now: dict[str, Any]) -> bool:
+    return compare_reports(before, now)["one"].verdict == "slower"
+
+
 def test_regression_is_large_and_significant_and_no_matter_of_the_machine() -> None:
     before = report(1.0, 1.01, 1.02, 1.03, 1.04)
-    assert changes(before, report(1.5, 1.51, 1.52, 1.53, 1.54))["one"][1]
-    assert not changes(before, report(1.1, 1.11, 1.12, 1.13, 1.14))["one"][1]
-    assert not changes(before, report(0.9, 0.9, 9.0, 9.0, 9.0))["one"][1]
-    assert not changes(before, report(2.0, 2.02, 2.04, 2.06, 2.08, reference=2.0))["one"][1]
+    assert is_slower(before, report(1.5, 1.51, 1.52, 1.53, 1.54))
+    assert not is_slower(before, report(1.1, 1.11, 1.12, 1.13, 1.14))
+    assert not is_slower(before, report(0.9, 0.9, 9.0, 9.0, 9.0))
+    assert not is_slower(before, report(2.0, 2.02, 2.04, 2.06, 2.08, reference=2.0))
 
 
 def test_reports_are_written_and_read(tmp_path: Path) -> None:
@@ -78,16 +82,16 @@ def test_cases_are_chosen_by_name_or_size() -> None:
     ]
     assert [case.name for case in choose_cases([], 20, None)] == ["run_20x50"]
     assert "sweep_10000" not in {case.name for case in choose_cases([], None, None)}
-    with pytest.raises(UserError, match=CASES[0].name):
+    with pytest.raises(UserError, match="replicates_100"):
         choose_cases(["nonsense"], None, None)
 
 
 def test_scale_and_overrides_are_in_the_names_and_only_for_whole_programs() -> None:
-    (case,) = choose_cases(["shape_series"], None, None, scale=10, overrides=["executor=inline"])
-    assert case.name == "shape_series x10 executor=inline"
-    assert case.reference.name == "pool_series x10"
+    (case,) = choose_cases(["sweep_300"], None, None, scale=10, overrides=["executor=inline"])
+    assert case.name == "sweep_300 x10 executor=inline"
+    assert case.reference.name == "draw_300 x10"
     with pytest.raises(UserError, match="do not apply to insert"):
-        choose_cases(["shape_tiny", "insert"], None, None, scale=10)
+        choose_cases(["tiny", "insert"], None, None, scale=10)
 
 
 @pytest.mark.parametrize(

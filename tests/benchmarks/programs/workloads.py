@@ -9,7 +9,7 @@ from random import Random
 
 def queue(speed: float = 1.2, seed: int = 0, arrivals: float = 1.0) -> dict[str, float]:
     """Return the mean wait of 2,000 customers at one server. A call takes about a millisecond."""
-    rng = Random(seed)  # noqa: S311
+    rng = Random(seed)
     wait = 0.0
     total = 0.0
     for _ in range(2000):
@@ -23,14 +23,14 @@ def uneven(size: int = 1, seed: int = 0) -> dict[str, float]:
     end = time.process_time() + size / 100
     while time.process_time() < end:
         pass
-    return {"value": size + Random(seed).random()}  # noqa: S311
+    return {"value": size + Random(seed).random()}
 
 
 class Towns:
     """An epidemic in ten towns of 100 people each. The model reports ten metrics per step."""
 
     def __init__(self, rate: float = 0.3, seed: int = 0) -> None:
-        self.rng = Random(seed)  # noqa: S311
+        self.rng = Random(seed)
         self.rate = rate
         self.ill = [10] * 10
 

@@ -12,7 +12,7 @@ from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from quorumlab.flows.speed.benchmarks.shapes import scaled
+from tests.benchmarks.programs.shapes import scaled
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -64,7 +64,7 @@ def batch_run(shape: str, scale: float) -> pd.DataFrame:
     import mesa
     import pandas as pd
 
-    from quorumlab.flows.speed.benchmarks import everyday_models
+    from tests.benchmarks.programs import everyday_models
 
     model, grid, replicates, steps = SHAPES[shape]
     assert steps is not None
@@ -83,7 +83,7 @@ def by_hand(shape: str, scale: float) -> None:
     """Run a sweep with `batch_run` or a process pool, and write `results.parquet`."""
     import pandas as pd
 
-    from quorumlab.flows.speed.benchmarks.everyday_models import outbreak
+    from tests.benchmarks.programs.everyday_models import outbreak
 
     if shape != "numpy":
         results = batch_run(shape, scale)

@@ -1,6 +1,6 @@
 """The process pool script that a user would write without quorumlab.
 
-Run it with `python -m quorumlab.flows.speed.benchmarks.pool SHAPE SCALE`. The script keeps every
+Run it with `python -m tests.benchmarks.programs.pool SHAPE SCALE`. The script keeps every
 value and writes one Parquet file. It does no validation, and cannot recover from a crash.
 """
 
@@ -9,8 +9,8 @@ from __future__ import annotations
 import sys
 from concurrent.futures import ProcessPoolExecutor
 
-from quorumlab.flows.speed.benchmarks import workloads
-from quorumlab.flows.speed.benchmarks.shapes import Shape, shapes
+from tests.benchmarks.programs import workloads
+from tests.benchmarks.programs.shapes import Shape, shapes
 
 CHUNKS = 200
 

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING
 
 from quorumlab.flows.environment import SETTINGS
 from quorumlab.flows.services.prefect_database import provide_database
-from quorumlab.flows.speed.benchmarks.everyday import SHAPES
-from quorumlab.flows.speed.benchmarks.shapes import scaled
+from tests.benchmarks.programs.everyday import SHAPES
+from tests.benchmarks.programs.shapes import scaled
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -31,7 +31,7 @@ STEPS = "sqlite:///steps.db"
 
 def simulate(homophily: float, density: float, seed: int) -> pd.DataFrame:
     """Return the steps of one run."""
-    from quorumlab.flows.speed.benchmarks.everyday_models import Town
+    from tests.benchmarks.programs.everyday_models import Town
 
     town = Town(homophily, density, seed)
     while town.running and town.steps < SHAPES["start"].steps:
