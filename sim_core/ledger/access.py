@@ -64,7 +64,7 @@ def note_flow_run(ledger: Ledger, name: str, experiment: Experiment) -> None:
 def experiment_called(ledger: Ledger, name: str) -> str:
     """Return the name of a flow run's experiment. Any other name is returned as it is."""
     file = _flow_run_file(ledger, name)
-    if ledger.has_experiment(name) or not file.is_flow_run_file():
+    if ledger.has_experiment(name) or not file.is_file():
         return name
     began = file.read_text("ascii", "replace")
     return next((e.name for e in ledger.experiments() if repr(e.created_at) == began), name)

@@ -15,6 +15,7 @@ from quorumlab.flows.assembly.tables.columns import (
     known_keys,
     matches,
     reading_of,
+    values_of,
 )
 from quorumlab.flows.assembly.tables.files import cells_of_setting
 from quorumlab.flows.assembly.tables.totals import without_totals
@@ -31,7 +32,6 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import csv_lines
 from quorumlab.sim_core.text.messages import listed, shown
-from quorumlab.sim_core.user_models.settings.intervention import values_of
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.tables.cells import Cells
