@@ -168,7 +168,7 @@ def compare(
                     baseline=baseline or None,
                     html_file=page,
                 )
-        description = f"{', '.join(experiments)}: points compared with {report.baseline}"
+        description = f"{', '.join(experiments)}: points compared with {report.verdicts.baseline}"
         keep_for_programs("verdicts", json.dumps(verdict_rows(report)), description)
 
     with deployed():

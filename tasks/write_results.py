@@ -17,6 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from quorumlab.sim_core.answers.documents import comparison_rows
 from quorumlab.sim_core.answers.of_study import FIGURES, source_of
 from quorumlab.sim_core.hashing import content_hash_in_parts, sha256_of_file
 from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport
@@ -339,7 +340,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
             _summary_entry(run, outcome.effort.on(run.run_id), names) for run in results.records
         ),
         "points": points,
-        "comparisons": comparison.rows() if comparison else [],
+        "comparisons": comparison_rows(comparison) if comparison else [],
         "best": comparison.best if comparison else {},
         "answer": outcome.answer and [outcome.answer.heading, *outcome.answer.texts],
     }

@@ -11,9 +11,10 @@ from rich.console import Console
 
 from quorumlab.flows.comparing.experiments import parse_smallest, with_tables
 from quorumlab.flows.terminal.findings import show_findings
+from quorumlab.sim_core.answers.of_changes import notes_on
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.changes.regression import same_points
-from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.findings import Report, Verdicts
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -131,16 +132,9 @@ def compare_against(
         replace(c, point=f"{new}/{c.point}", baseline=f"{old}/{partners[c.point]}")
         for c in changes.regression.comparisons
     )
-    report = Report(
-        old,
-        question.alpha,
-        question.smallest,
-        comparisons=rows,
-        left_out=(),
-        warnings=tuple(warnings),
-    )
+    report = Report(question, Verdicts(old, rows), warnings=tuple(warnings))
     metadata = {"answer": [answer.heading, *answer.texts], "changes": changes.causes}
-    return report, metadata | {"notes": [*changes.regression.notes, *changes.of_units, *notes]}
+    return report, metadata | {"notes": [*notes_on(changes.regression), *changes.of_units, *notes]}
 
 
 def have_same_points(ledger: Ledger, *names: str) -> bool:

@@ -318,7 +318,7 @@ def _caveats(records: Sequence[RunRecord], report: Report) -> list[str]:
             f"runs of different lengths are compared ({min(horizons)} to {max(horizons)} steps): "
             "counts grow with steps"
         )
-    if any(not c.found.is_paired and c.found.n for c in report.comparisons):
+    if any(not c.found.is_paired and c.found.n for c in report.verdicts.comparisons):
         notes.append(
             "points that share few seeds or none are compared as independent samples (Welch)"
         )

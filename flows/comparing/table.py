@@ -12,11 +12,12 @@ from rich.console import Console
 
 from quorumlab.flows.comparing.experiments import parse_smallest
 from quorumlab.flows.terminal.findings import show_findings
+from quorumlab.sim_core.answers.comparisons.cautions import worded
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.in_detail import in_detail
 from quorumlab.sim_core.answers.of_points import findings_of_points, of_slice
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.inference.claims import ONLY_IF_EXACT
+from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import ALPHA, Question
 from quorumlab.sim_core.inference.report import compare
@@ -29,7 +30,6 @@ from quorumlab.sim_core.tables.request import ROW, Request
 from quorumlab.sim_core.tables.runs import TableResults, results_of_table
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.read_table import read_tables
 
 
@@ -96,6 +96,7 @@ def compare_table(
         n_folds=table.n_folds,
         expects_all_seeds=True,
         is_table=True,
+        paired_by=() if named(SEEDS, table.seeds) else tuple(table.seeds),
         is_deterministic=deterministic,
         percentiles=tuple(percentiles),
         tradeoff=tradeoff,
@@ -103,14 +104,15 @@ def compare_table(
     )
     report = compare(table.runs, table.labels, question)
     warnings = list(table.warnings)
-    if any(ONLY_IF_EXACT in comparison.cautions for comparison in report.comparisons):
+    if any(
+        Circumstance.ONLY_IF_EXACT in comparison.cautions
+        for comparison in report.verdicts.comparisons
+    ):
         advice = "If it has none, pass --deterministic"
-        warnings.append(Doubt("only-if-exact", ONLY_IF_EXACT.text, advice=advice))
+        warnings.append(Doubt("only-if-exact", worded([Circumstance.ONLY_IF_EXACT]), advice=advice))
     report = replace(report, warnings=tuple(warnings))
-    if not named(SEEDS, table.seeds):
-        report = replace(report, shared=listed(table.seeds))
     notes = list(table.notes)
-    if any(not c.found.is_paired and c.found.n for c in report.comparisons):
+    if any(not c.found.is_paired and c.found.n for c in report.verdicts.comparisons):
         reason = "with few common seeds or none" if table.seeds else "without --seed"
         notes.append(f"{reason}, points are compared as independent samples")
     for note in notes:

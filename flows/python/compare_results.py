@@ -14,6 +14,7 @@ import pandas as pd
 from rich.console import Console
 
 from quorumlab.flows.comparing.against import compare_against
+from quorumlab.sim_core.answers.documents import comparison_rows
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import experiment_called, opened
 from quorumlab.sim_core.ledger.store import Ledger
@@ -67,7 +68,7 @@ def changes_frame(
             group=group,
             where=where,
         )
-    frame = pd.DataFrame(report.rows())
+    frame = pd.DataFrame(comparison_rows(report))
     frame.attrs = {"sentence": "\n".join(summary["answer"]), "notes": summary["notes"]}
     return frame
 

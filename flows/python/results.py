@@ -9,13 +9,15 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.flows.python.result_charts import ResultCharts
 from quorumlab.flows.python.run_data import RunData
+from quorumlab.sim_core.answers.comparisons.cautions import worded
+from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
+from quorumlab.sim_core.answers.comparisons.stated import StatedReport
+from quorumlab.sim_core.answers.documents import EFFECT_FIELDS, comparison_rows, effect_rows
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.sweeps.sentences import on_effect
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.descriptive.bands import LEVELS
-from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import Question
-from quorumlab.sim_core.inference.sweeps.effect import FIELDS
 from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -136,8 +138,7 @@ class Results(RunData, ResultCharts):
         import pandas as pd
 
         report = self._conclude().comparison
-        effects = report.sweep.effects if report and report.sweep else []
-        return pd.DataFrame([effect.to_json() for effect in effects], columns=list(FIELDS))
+        return pd.DataFrame(effect_rows(report) if report else [], columns=list(EFFECT_FIELDS))
 
     def plot(
         self,
@@ -391,7 +392,7 @@ class Results(RunData, ResultCharts):
         report = self.report(
             baseline, metrics=metrics, alpha=alpha, smallest_effect=smallest_effect
         )
-        return pd.DataFrame(report.rows())
+        return pd.DataFrame(comparison_rows(report))
 
     def _in_this_workspace(self, other: Results) -> Experiment:
         workspace = self.folder.parents[1]
@@ -434,9 +435,9 @@ class Results(RunData, ResultCharts):
                 "more points. For two points, use compare()"
             )
         (ranking,) = rankings
-        frame = pd.DataFrame(ranking.standings).assign(caution=ranking.caution or None)
+        frame = pd.DataFrame(ranking.standings).assign(caution=worded(ranking.cautions) or None)
         frame.attrs = {
-            "sentence": ranking.sentence,
+            "sentence": ranking_sentence(ranking),
             "effects": [on_effect(sweep, e) for e in sweep.effects] if sweep else [],
         }
         return frame
@@ -449,8 +450,8 @@ class Results(RunData, ResultCharts):
         alpha: float | None = None,
         smallest_effect: float | None = None,
         percentiles: Sequence[float] = (),
-    ) -> Report:
-        """Return the comparison with a baseline as a `Report`, which describes it in sentences.
+    ) -> StatedReport:
+        """Return the comparison with a baseline as an object whose results have sentences.
 
         Args:
             baseline: The label of the point to compare with. The default is the configured
@@ -493,7 +494,7 @@ class Results(RunData, ResultCharts):
         question = replace(question, percentiles=tuple(percentiles) or question.percentiles)
         report = questions_of(self.config).answer(history, question).comparison
         assert report is not None
-        return report
+        return StatedReport.of(report)
 
     def percentiles(self, *levels: float, metrics: Sequence[str] = ()) -> pd.DataFrame:
         """Return percentiles of metrics across runs, with their confidence intervals.
@@ -517,7 +518,9 @@ class Results(RunData, ResultCharts):
         import pandas as pd
 
         valid_levels = validated(ComparisonConfig, {"percentiles": levels or (50,)}).percentiles
-        return pd.DataFrame(self.report(metrics=metrics, percentiles=valid_levels).percentiles)
+        return pd.DataFrame(
+            self.report(metrics=metrics, percentiles=valid_levels).distributions.percentiles
+        )
 
     def bands(self, series: str, baseline: str | None = None) -> pd.DataFrame:
         """Return the percentiles of a series at each step, and its difference from a baseline.

@@ -29,6 +29,7 @@ from quorumlab.flows.speed.versions import (
 )
 from quorumlab.flows.speed.words import seconds_in_words
 from quorumlab.flows.terminal.activity import say_what_is_shared, showing_activity
+from quorumlab.sim_core.answers.speed import change_in_words, growth_in_words
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.changes.speed import Verdict
 from quorumlab.sim_core.inference.changes.speed_growth import growth_of
@@ -152,7 +153,7 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
     extra_fields = dict[str, Any]()
     if (growth := growth_of(plan.values, turns.with_size)) is not None:
         ending = " That includes the warm-up, which grows too." if turns.warm_up_grows else ""
-        sentences.append(f"{growth}{ending}")
+        sentences.append(f"{growth_in_words(growth)}{ending}")
         interval = {"low": growth.exponent.ci_low, "high": growth.exponent.ci_high}
         extra_fields["growth"] = {"key": growth.key, "exponent": growth.exponent.mean, **interval}
     return Measured(rows, sentences, extra_fields)
@@ -215,7 +216,7 @@ def _verdict_lines(
         ending = ", with the same results at these settings"
     elif sameness.is_identical:
         ending = ", with identical results"
-    yield f"{subject.name}: {speed.change}{ending}."
+    yield f"{subject.name}: {change_in_words(speed.change)}{ending}."
     if speed.change.verdict == Verdict.UNDECIDED:
         yield f"  To decide, raise --repeat to {4 * speed.turns.n}, or use a quieter machine."
     if speed.without_warm_up is not None:

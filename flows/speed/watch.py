@@ -34,6 +34,7 @@ from quorumlab.flows.speed.profiling.profile import profile_of
 from quorumlab.flows.speed.reports import Row, comparison_row, model_report
 from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
 from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed
+from quorumlab.sim_core.answers.speed import change_in_words
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.inference.changes.speed import ALPHA, Verdict
 from quorumlab.sim_core.ledger.access import find_experiment, opened
@@ -304,7 +305,7 @@ class _Watch:
         findings.rows.append(row | {"point": new.label})
         findings.report = model_report(new, findings.rows)
         findings.verdicts[new.label] = speed.change.verdict
-        sentence = f"{new.label} is {speed.change}"
+        sentence = f"{new.label} is {change_in_words(speed.change)}"
         if reference != self.night.reference:
             sentence += f", compared with {reference}"
         if speed.change.verdict != Verdict.SLOWER:

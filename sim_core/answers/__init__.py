@@ -17,15 +17,18 @@ The order of events
 The builders
 ------------
 
-- `of_points`: points side by side, from a `Report` of `inference`. `in_detail` adds the
-  tables that `quorumlab compare` shows.
-- `of_study` has a study's own figures, which `plotting/` draws with Matplotlib. `words` gives figures and
-  tables the study's titles, and `title_checks` finds the titles that name nothing.
-- `of_changes`: the effects of an edit. `of_inputs`: which inputs matter.
-- `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
-  `names` words factors, values, points and results, with or without the study's titles.
-- `figures` computes the tables of figures, and `charts` draws them and the other charts.
-- `prose` has the parts of the text on methods for a paper.
+`inference` gives numbers and enums. Every sentence, cell and legend about them is made here, and
+no code reads one back.
+
+- `of_points`: points side by side, from a `Report` of `inference`. `in_detail` adds the tables that
+  `quorumlab compare` shows. `of_changes`: the effects of an edit. `of_inputs`: which inputs matter.
+- `answer` chooses which results of a report get a `Statement` (`statements`). Their words come from
+  `comparisons/`, `sweeps/` and `further`. `failures` and `speed` describe failed runs and timings.
+- `documents` gives a report as JSON and as rows.
+- `tables` has the form of all tables, and `point_tables` fills it with means and settings. `names`
+  words factors, values, points and results, with or without the study's titles.
+- `of_study` has a study's own figures, and `title_checks` finds the titles that name nothing.
+  `charts/` has the default charts.
 
 For example, this is all that a new kind of study must return to appear in every output:
 

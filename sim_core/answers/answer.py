@@ -5,7 +5,7 @@ that choice once. Every output shows its `Answer`, so no two outputs can disagre
 kinds of answer:
 
 - A single point gets the mean of each outcome.
-- A sweep gets a sentence on how each outcome depends on the factors (`sweep_answer.py`).
+- A sweep gets a sentence on how each outcome depends on the factors (`sweeps/answer.py`).
 - Otherwise the rankings come first, and then the clearest differences from the baseline. Only a
   trade-off with prices, which the user has asked for, goes before the rankings.
 
@@ -14,8 +14,7 @@ For example, with eleven findings and a limit of eight, the eight with the small
 sentence, and "and 3 more differences" follows. A last line counts the other comparisons by their
 verdicts.
 
-Each result provides its own wording (`Comparison.wording`, `Ranking.wording`), and `statements.py`
-joins the wording with the result's cautions.
+The wording of each result is in `comparisons/`, `sweeps/` and `further.py`.
 """
 
 from __future__ import annotations
@@ -24,32 +23,41 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from quorumlab.sim_core.answers.further import on_curves, on_inputs, on_ranges
-from quorumlab.sim_core.answers.statements import (
-    Answer,
-    Statement,
-    of_ranking,
-    of_tornados,
-    of_tradeoff,
-    on_last_values,
-    said_once,
-    stated,
+from quorumlab.sim_core.answers.comparisons.cautions import (
+    CIRCUMSTANCES,
+    IDENTICAL,
+    caveats_of,
+    on_few_replicates,
 )
+from quorumlab.sim_core.answers.comparisons.rankings import of_ranking
+from quorumlab.sim_core.answers.comparisons.tables import pairs_in_words
+from quorumlab.sim_core.answers.comparisons.tradeoffs import of_tradeoff
+from quorumlab.sim_core.answers.comparisons.verdicts import (
+    AT_LAST_STEP,
+    has_unequal_sides,
+    statement_of,
+    when,
+)
+from quorumlab.sim_core.answers.further import (
+    of_tornados,
+    on_curves,
+    on_inputs,
+    on_last_values,
+    on_ranges,
+)
+from quorumlab.sim_core.answers.statements import Answer, Claim, Statement, said_once, stated
 from quorumlab.sim_core.answers.sweeps import sentences
 from quorumlab.sim_core.answers.sweeps.answer import answer_of_sweep, of_response
-from quorumlab.sim_core.inference.cautions import MEASURED_ONCE, on_few_replicates
-from quorumlab.sim_core.inference.claims import (
-    ONLY_IF_EXACT,
-    Claim,
-)
+from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.comparison import Comparison, most_significant
 from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking
-from quorumlab.sim_core.inference.verdicts import EXPLAINED, Verdict
+from quorumlab.sim_core.inference.verdicts import Verdict
 from quorumlab.sim_core.results.means.intervals import Interval, in_words
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 from quorumlab.sim_core.settings.metrics.outcomes import as_subject
+from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.formatting import mean_and_range, percent, some
 
 MAX_FINDINGS = 8
@@ -67,19 +75,21 @@ COUNTED = {
 
 def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     """Return the answer, with at most `limit` differences from the baseline."""
-    step = " at the last step" if report.is_at_last_step else ""
+    step = AT_LAST_STEP if report.outcomes.are_at_last_step else ""
     further = list(map(stated, [*on_curves(report), *on_inputs(report)]))
-    if report.means:
+    if report.distributions.means:
         means = said_once(_of_one_point(report))
         legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
-        if report.is_exact:
+        if report.outcomes.are_exact:
             legend = "There is only one point, and the model uses no random numbers."
         notes = *(tuple(on_ranges(report)) or (legend,)), *on_last_values(report)
-        return Answer(f"{report.baseline}{step}", (*means, *further), notes)
+        return Answer(f"{report.verdicts.baseline}{step}", (*means, *further), notes)
     if report.is_sweep and report.sweep is not None:
         # The effects of a factor do not show how it changes the difference between two scenarios.
-        of_scenarios = [tornado for tornado in report.tornados if tornado.subject != tornado.metric]
-        return answer_of_sweep(report, report.sweep, [*of_tornados(of_scenarios[:limit]), *further])
+        of_scenarios = [tornado for tornado in report.tornados if tornado.scenarios]
+        return answer_of_sweep(
+            report, report.sweep, [*of_tornados(of_scenarios[:limit], report.names), *further]
+        )
     comparisons = report.beside_rankings.comparisons
     reported = [comparison for comparison in comparisons if _is_told(comparison)]
     findings = most_significant(reported, limit)
@@ -88,7 +98,7 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     leading, ranking_notes = _leading_rankings(report)
     tradeoff = of_tradeoff(report.tradeoff) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
-    statements = of_tornados(report.tornados[:limit])
+    statements = of_tornados(report.tornados[:limit], report.names)
     statements += tradeoff if is_priced else []
     statements += [*map(of_ranking, leading), *ranking_notes, *([] if is_priced else tradeoff)]
     statements += _other_metrics(report, differences)
@@ -103,14 +113,16 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
             of_response(sweep, response, sentences.on_response(sweep, response))
             for response in ranked
         ]
-    statements += map(_of_comparison, _by_metric(findings, report))
-    is_part = len(comparisons) < len(report.comparisons)
+    statements += map(statement_of, _by_metric(findings, report))
+    is_part = len(comparisons) < len(report.verdicts.comparisons)
     omitted = [comparison for comparison in reported if comparison not in findings]
     if omitted:
         statements.append(Statement(f"and {_counted(omitted)}{_scope(omitted, is_part=is_part)}"))
     statements += _without_finding(comparisons, has_rankings=bool(leading), is_part=is_part)
     statements += further
-    heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
+    heading = (
+        "Which point is best?" if leading else f"Compared with {report.verdicts.baseline}{step}"
+    )
     return Answer(
         heading,
         tuple(said_once(statements)),
@@ -120,7 +132,9 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
 
 
 def _is_told(comparison: Comparison) -> bool:
-    is_open = comparison.verdict == Verdict.UNCERTAIN or ONLY_IF_EXACT in comparison.cautions
+    is_open = (
+        comparison.verdict == Verdict.UNCERTAIN or Circumstance.ONLY_IF_EXACT in comparison.cautions
+    )
     return comparison.is_finding or is_open
 
 
@@ -156,15 +170,16 @@ def _mean(metric: str, interval: Interval, unit: str) -> Claim:
 
 
 def _of_one_point(report: Report) -> Iterator[Statement]:
-    for metric, interval in report.means.items():
-        column = report.outcomes[metric]
-        unit = "measurement" if metric in report.batched else "run"
-        when = "" if report.is_at_last_step else column.when
-        subject = as_subject(column.words) + when
+    for metric, interval in report.distributions.means.items():
+        column = report.outcomes.columns[metric]
+        unit = "measurement" if column.batch_sizes else "run"
+        subject = as_subject(column.words) + (
+            "" if report.outcomes.are_at_last_step else when(column)
+        )
         claim = _mean(subject, interval, unit)
         if column.is_exact and interval.n == 1 and interval.mean is not None:
             claim = Claim(f"{subject} is {interval.mean:,.6g}")
-        yield stated(claim, column.reading_cautions(report.baseline))
+        yield stated(claim, caveats_of(column.reading_cautions(report.verdicts.baseline)))
 
 
 def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
@@ -198,7 +213,7 @@ def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[State
         ranked = report.best
         names = [
             comparison.metric
-            for comparison in report.comparisons
+            for comparison in report.verdicts.comparisons
             if comparison.is_finding and comparison.metric not in ranked
         ]
         text = "the points also differ in {}, so another may suit you better"
@@ -211,21 +226,13 @@ def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[State
 
 def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Comparison]:
     """Return comparisons in the order of their metrics, those with a direction first."""
-    metrics = list(dict.fromkeys(comparison.metric for comparison in report.comparisons))
+    metrics = list(dict.fromkeys(comparison.metric for comparison in report.verdicts.comparisons))
     return sorted(
         comparisons,
         key=lambda comparison: (
             comparison.meaning.better == Direction.NEITHER,
             metrics.index(comparison.metric),
         ),
-    )
-
-
-def _of_comparison(comparison: Comparison) -> Statement:
-    cautions = () if comparison.verdict in EXPLAINED else comparison.cautions
-    lead = comparison.lead if _is_told(comparison) and comparison.verdict not in EXPLAINED else ""
-    return stated(
-        comparison.wording, cautions, lead, comparison.verdict if comparison.is_finding else None
     )
 
 
@@ -242,7 +249,7 @@ def _without_finding(
             :MAX_OTHERS
         ]
     named += [comparison for comparison in rest if comparison.verdict == Verdict.UNTESTED][:1]
-    lines += map(_of_comparison, named)
+    lines += map(statement_of, named)
     rest = [comparison for comparison in rest if all(comparison is not other for other in named)]
     if not rest:
         return lines
@@ -251,7 +258,7 @@ def _without_finding(
         f"{counts[verdict]} {text}" for verdict, text in COUNTED.items() if counts[verdict]
     )
     n_with_caution = sum(
-        comparison.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(comparison.caution)
+        comparison.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(comparison.cautions)
         for comparison in rest
     )
     if n_with_caution:
@@ -294,13 +301,13 @@ def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:
 def _why_untested(comparison: Comparison) -> str:
     if comparison.verdict == Verdict.UNDEFINED:
         return "values are missing"
-    if MEASURED_ONCE in comparison.cautions:
-        return MEASURED_ONCE.gist
+    if Circumstance.MEASURED_ONCE in comparison.cautions:
+        return CIRCUMSTANCES[Circumstance.MEASURED_ONCE].gist
     if comparison.found.test == SignificanceTest.NONE:
         return (
             "each point needs at least two replicates with a value, unless you pass --deterministic"
         )
-    return "all replicates of each point are identical"
+    return IDENTICAL
 
 
 def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
@@ -310,8 +317,12 @@ def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
     yield from on_few_replicates(_sizes_of_tested_findings(report))
     if not report.rankings and not report.tornados and report.n_points >= MIN_POINTS:
         yield "To find the best point, run compare with --metric NAME:higher or :lower."
-    if report.hint and shown:
-        yield report.hint
+    if report.verdicts.nearer_baseline and shown:
+        point, neighbour = report.verdicts.nearer_baseline
+        yield (
+            f"Note: {point} differs from the baseline in two factors. To isolate one of them, "
+            f"run compare with --baseline={shell.quote(neighbour)}"
+        )
 
 
 def _legend(report: Report, shown: Sequence[Comparison]) -> str:
@@ -319,19 +330,20 @@ def _legend(report: Report, shown: Sequence[Comparison]) -> str:
         comparison.found.ci_low is not None and comparison.spread is None for comparison in shown
     ):
         return ""
-    pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
-    has_brackets = any("[" in comparison.amount for comparison in shown)
+    pairs = f", from {pairs_in_words(report)}" if report.beside_rankings.saved else ""
+    has_brackets = any(map(has_unequal_sides, shown))
     brackets = ", and [ ] an interval with unequal sides" if has_brackets else ""
     return (
-        f"± is the {percent(1 - report.alpha)} margin of error{brackets}{pairs}. "
+        f"± is the {percent(1 - report.question.alpha)} margin of error{brackets}{pairs}. "
         "The smaller p, the less chance explains a difference."
     )
 
 
 def _sizes_of_tested_findings(report: Report) -> Iterator[int]:
     """Yield the number of runs behind each finding that rests on a t test."""
-    for comparison in report.comparisons:
+    for comparison in report.verdicts.comparisons:
         estimate = comparison.found
         is_t_test = estimate.test in (SignificanceTest.PAIRED_T, SignificanceTest.WELCH)
-        if comparison.is_finding and is_t_test and comparison.metric not in report.batched:
+        is_batched = report.outcomes.columns[comparison.metric].batch_sizes
+        if comparison.is_finding and is_t_test and not is_batched:
             yield min(estimate.n, estimate.n_baseline)

@@ -1,16 +1,23 @@
-"""Sentences beyond the verdicts: on curves, on inputs and on the meaning of ranges."""
+"""Sentences beyond the verdicts: on curves, on inputs and factors, and on the meaning of ranges."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.inference.claims import Claim
+from quorumlab.sim_core.answers.comparisons.cautions import caveats_of
+from quorumlab.sim_core.answers.statements import Claim, Statement, stated
 from quorumlab.sim_core.inference.descriptive.bands import Bands
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
+from quorumlab.sim_core.results.factor_names import FactorNames
 from quorumlab.sim_core.results.series.spans import span_notes
-from quorumlab.sim_core.text.formatting import percent, plain
+from quorumlab.sim_core.system.machine import shell
+from quorumlab.sim_core.text.formatting import apart, percent, plain
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.inference.tornado import Tornado
 
 MAX_CURVES = 3
 MAX_SPANS = 3
@@ -24,7 +31,7 @@ FEW_DRAWS = 1_000
 
 def on_curves(report: Report) -> Iterator[Claim]:
     """Yield the steps at which the curves of the first series differ from the baseline's."""
-    for bands in report.bands[:1]:
+    for bands in report.distributions.bands[:1]:
         for label in list(bands.differences)[:MAX_CURVES]:
             words = f"on average, {bands.metric} with {label} {_course(bands, label)}"
             yield Claim(words, (label, bands.baseline), *span_notes(bands.grid.width))
@@ -98,6 +105,41 @@ def _named(shares: Mapping[str, str]) -> tuple[str, str]:
     return ", ".join([*(claim.text for claim in before), last.words]), last.aside
 
 
+def of_tornados(tornados: Iterable[Tornado], names: FactorNames) -> list[Statement]:
+    """Return a statement on the widest swing of each tornado."""
+    return [
+        stated(Claim(_widest_swing(tornado, names)), caveats_of(tornado.cautions))
+        for tornado in tornados
+    ]
+
+
+def _widest_swing(tornado: Tornado, names: FactorNames) -> str:
+    first = tornado.swings[0]
+    subject = subject_of(tornado)
+    low, high = apart([first.low, first.high])
+    if not tornado.is_clear:
+        return f"no factor clearly moves {subject}. The widest swing is from {low} to {high}"
+    name = names.short(first.factor)
+    return f"{subject} depends most on {name}: from {low} at {first.low_at} to {high} at {first.high_at}"
+
+
+def subject_of(tornado: Tornado) -> str:
+    """Return the quantity that swings: a metric, or its difference between two scenarios."""
+    if tornado.scenarios is None:
+        return tornado.metric
+    scenario, first = (label.removeprefix("base_") for label in tornado.scenarios)
+    return f"{tornado.metric} of {scenario} minus {first}"
+
+
+def on_last_values(report: Report) -> Iterator[str]:
+    """Explain how to ask about the whole run, if a named metric's last value says little."""
+    for outcome in report.outcomes.suggestions[:1]:
+        yield (
+            f"{outcome.metric} stands for its last value. For {outcome.words}, "
+            f"run compare with --metric {shell.quote(outcome.name)}"
+        )
+
+
 def on_ranges(report: Report) -> Iterator[str]:
     """Yield notes on the meaning and the precision of ranges and chances."""
     uncertainty = report.uncertainty
@@ -109,7 +151,7 @@ def on_ranges(report: Report) -> Iterator[str]:
     )
     spreads = [
         (comparison, comparison.spread)
-        for comparison in report.comparisons
+        for comparison in report.verdicts.comparisons
         if comparison.spread and comparison.spread.sd_chance
     ]
     if uncertainty.seeds > 1:
@@ -125,7 +167,7 @@ def on_ranges(report: Report) -> Iterator[str]:
     else:
         yield f"{text}."
     if uncertainty.n_draws > 1:
-        yield f"± is the {percent(1 - report.alpha)} margin of error of a mean. More draws shrink it, but not the ranges."
+        yield f"± is the {percent(1 - report.question.alpha)} margin of error of a mean. More draws shrink it, but not the ranges."
     if uncertainty.n_draws < FEW_DRAWS:
         error = f"The percentages may be off by {min(50, round(98 / math.sqrt(uncertainty.n_draws)))} points"
         few = ", and ranges are too narrow" if uncertainty.n_draws < 2 * FEWEST_DRAWS else ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.answers.comparisons.tables import explanations
+from quorumlab.sim_core.answers.comparisons.tables import explanations, left_out_in_words
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.of_points import comparisons_of, percentile_tables, ranking_table
@@ -26,7 +26,7 @@ def in_detail(found: Findings) -> Findings:
         notes = (*found.answer.notes, FOR_VERDICTS, *found.footnotes)
         return replace(found, answer=replace(found.answer, notes=notes))
     tables, legend = _of_verdicts(report)
-    gaps = [" ".join(str(gap).split()) for gap in report.left_out]
+    gaps = [" ".join(left_out_in_words(gap).split()) for gap in report.verdicts.left_out]
     if len(gaps) > MAX_GAPS:
         gaps[MAX_GAPS:] = [f"{len(gaps) - MAX_GAPS} more, see --json"]
     notes = (*found.answer.notes, *legend, *found.footnotes, *(f"left out: {gap}" for gap in gaps))
@@ -41,10 +41,10 @@ def in_detail(found: Findings) -> Findings:
 
 def _of_verdicts(report: Report) -> tuple[list[ReportTable], Sequence[str]]:
     rest = report.beside_rankings
-    if rest.comparisons and (rest is report or not report.rankings):
+    if rest.comparisons and (rest is report.verdicts or not report.rankings):
         return list(map(_with_size_in_title, comparisons_of(report, PLAIN))), explanations(report)
     if len(report.rankings) == 1 and not rest.comparisons:
-        level = percent(1 - report.alpha)
+        level = percent(1 - report.question.alpha)
         table = ranking_table(report.rankings[0], PLAIN, MAX_RANKS)
         kind = f"{level} range" if report.uncertainty else f"unadjusted {level} interval"
         return [table], [f"difference: from the first, with its {kind}.", FOR_VERDICTS]

@@ -7,13 +7,14 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import partial
 
+from quorumlab.sim_core.answers.comparisons.cautions import worded
+from quorumlab.sim_core.answers.comparisons.verdicts import advice_on, amount_of, sentence_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.of_points import FEW_ROWS, MARKS
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.inference.changes.regression import (
-    OTHER_UNITS,
     Regression,
     defined,
     is_changed,
@@ -38,12 +39,15 @@ from quorumlab.sim_core.text.formatting import (
     probability,
     some,
 )
-from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.text.messages import listed, shortened
 
 MAX_METRICS = 4
 MAX_SUBJECT = 40
 LEADING = "leading changes"
 """The key in `analyses` for the comparisons of the answer's leading metric."""
+NO_DIRECTION = "Metrics that have no direction, and so are never worse"
+NOT_RULED_OUT = "Too few replicates to rule out a change"
+OTHER_UNITS = "Not compared, because their declared unit has changed"
 UNSURE = {
     Verdict.UNTESTED: "differs from before {}, and cannot be tested",
     Verdict.INCOMPLETE: "differs from before {}, and missing values leave it inconclusive",
@@ -185,10 +189,12 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
     for comparison in overall:
         lead = f"{subject} is {comparison.verdict}"
         text = f"{lead} than {_then(comparison)} on average over the points: {_figures(comparison)}"
-        yield Statement(text, comparison.caution, lead, comparison.verdict, aside=_size(comparison))
+        yield Statement(
+            text, worded(comparison.cautions), lead, comparison.verdict, aside=_size(comparison)
+        )
     for verdict in verdicts:
         lead = f"{subject} is {verdict}"
-        # The count must be that of `Regression.worse`.
+        # The count must be that of `Regression.losses`.
         group = [*filter(is_worse, groups[verdict])] or groups[verdict]
         (where, largest) = _largest(group, n_points)
         text = f"{lead} than {_then(largest)} {where}{_example(group, largest)}"
@@ -197,7 +203,7 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
         n_open = len(groups[Verdict.TOO_FEW])
         if n_open and verdict == verdicts[-1]:
             text += f". It is inconclusive at {n_open:,} more"
-        yield Statement(text, largest.caution, lead, verdict, aside=_size(largest))
+        yield Statement(text, worded(largest.cautions), lead, verdict, aside=_size(largest))
     for verdict in filter(groups.get, UNSURE):
         if verdict in (Verdict.TOO_FEW, Verdict.NO_DIFFERENCE) and (verdicts or overall):
             continue
@@ -208,15 +214,44 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
             n_small = len(groups[Verdict.NO_DIFFERENCE])
             if n_small:
                 text += f". At {n_small:,} more, the change is too small to matter"
-        yield Statement(text, largest.caution)
+        yield Statement(text, worded(largest.cautions))
         verdicts.append(verdict)
+
+
+def on_losses(regression: Regression) -> list[str]:
+    """Return a sentence on each result that is worse, or has no value any more."""
+    return [*map(sentence_of, regression.losses), *_on_lost_values(regression)]
+
+
+def _on_lost_values(regression: Regression) -> list[str]:
+    return [f"{label} has no finite value of {name} any more" for label, name in regression.lost]
+
+
+def notes_on(regression: Regression) -> list[str]:
+    """Return sentences on the points and metrics that could not be compared or decided."""
+    gaps = {
+        "Points that only one of the two has": regression.unmatched,
+        OTHER_UNITS: _unit_changes(regression),
+        "Metrics without earlier values": regression.new_metrics,
+        NO_DIRECTION: regression.undirected,
+        NOT_RULED_OUT: [
+            f"{comparison.metric} of {comparison.point}"
+            for comparison in regression.comparisons
+            if comparison.verdict == Verdict.TOO_FEW
+        ],
+    }
+    return [f"{text}: {listed(names)}" for text, names in gaps.items() if names]
+
+
+def _unit_changes(regression: Regression) -> list[str]:
+    return [f"{name} ({was}, now {now})" for name, (was, now) in regression.other_units.items()]
 
 
 def in_brief(regression: Regression) -> str:
     """Return the leading change in a few words, such as `stock 50 → 30`, or "" if there is none."""
     changed = regression.changed
     if regression.lost and not any(map(is_worse, changed)):
-        return regression.lost[0]
+        return _on_lost_values(regression)[0]
     if not changed:
         return ""
     alike = [each for each in changed if is_worse(each) == is_worse(changed[0])]
@@ -245,7 +280,7 @@ def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) 
     if len(directions) == 1 and all(comparison.found.difference for comparison in group):
         text = f"seems {directions.pop()} than before {where}, but that is inconclusive"
     is_vague = largest.replicates_to_settle is None and largest.found.sd
-    advice = "add replicates to distinguish it from chance" if is_vague else largest.advice
+    advice = "add replicates to distinguish it from chance" if is_vague else advice_on(largest)
     return (
         f"{as_subject(largest.words or largest.metric)} {text}{_example(group, largest)}; {advice}"
     )
@@ -278,7 +313,7 @@ def _evidence(comparison: Comparison) -> str:
 
 
 def _size(comparison: Comparison) -> str:
-    return f"{comparison.amount}, {_evidence(comparison)}"
+    return f"{amount_of(comparison)}, {_evidence(comparison)}"
 
 
 def _figures(comparison: Comparison) -> str:
@@ -314,7 +349,7 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
     if curves:
         yield f"the curve of {some(curves)} has changed before its last step"
     if regression.other_units:
-        yield f"{OTHER_UNITS.lower()}: {', '.join(regression.other_units.values())}"
+        yield f"{OTHER_UNITS.lower()}: {', '.join(_unit_changes(regression))}"
     added = {*meanings_of(after).added}
     new_metrics = defined(after) - added
     kept = {*regression.partners.values()}
@@ -324,7 +359,7 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
         if name in new_metrics or not parse_expression(name)
     }
     if regression.lost and not changed["now fail"] and old_metrics <= new_metrics:
-        first, *others = regression.lost
+        first, *others = _on_lost_values(regression)
         yield f"{first}, and {len(others):,} more" if others else first
     gone = dict.fromkeys(run.label for run in before if run.label not in kept)
     alone = {
@@ -348,7 +383,7 @@ def _tables(moved: Sequence[Comparison], n_rows: int, names: Names) -> list[Repo
             [
                 names.result(comparison.metric),
                 *_means(comparison),
-                comparison.amount,
+                amount_of(comparison),
                 _evidence(comparison),
                 _word(comparison, has_larger_loss=comparison.metric in worse),
             ],
@@ -370,7 +405,7 @@ def _word(comparison: Comparison, *, has_larger_loss: bool) -> str:
         word = "slightly worse"
     if comparison.verdict == Verdict.NO_DIFFERENCE:
         word = f"within ±{plain(comparison.smallest_effect)}"
-    return f"{word} (caution)" if comparison.caution and comparison.is_finding else word
+    return f"{word} (caution)" if comparison.cautions and comparison.is_finding else word
 
 
 def _is_plane(layout: Layout) -> bool:

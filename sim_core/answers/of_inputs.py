@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from quorumlab.sim_core.answers.answer import MAX_FINDINGS
+from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.answers.further import on_inputs
-from quorumlab.sim_core.answers.statements import Answer, Statement, of_tornados, stated
+from quorumlab.sim_core.answers.further import of_tornados, on_inputs, subject_of
+from quorumlab.sim_core.answers.statements import Answer, Statement, stated
 from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.uncertainty.ranges import FEWEST_DRAWS
@@ -19,12 +20,12 @@ SENSITIVITY = "sensitivity.json"
 def findings_of_inputs(report: Report) -> Findings:
     """Return a table for each tornado, each difference that varies, and each choice."""
     tables = list(_tables(report))
-    document = report.to_json()
+    document = document_of(report)
     nothing = f"Nothing varies, runs are missing, or there are fewer than {FEWEST_DRAWS} draws."
     texts = [claim.text for claim in on_inputs(report)] if tables else [nothing]
     answer = Answer("Which input matters?", tuple(map(Statement, texts)), ())
     if report.tornados:
-        swings = of_tornados(report.tornados[:MAX_FINDINGS])
+        swings = of_tornados(report.tornados[:MAX_FINDINGS], report.names)
         answer = Answer("Which factor matters?", (*swings, *map(stated, on_inputs(report))), ())
     return Findings(
         answer,
@@ -43,7 +44,7 @@ def _tables(report: Report) -> Iterator[ReportTable]:
             )
             for swing in tornado.swings
         ]
-        title = f"{tornado.subject} ({plain(tornado.base)} at the base)"
+        title = f"{subject_of(tornado)} ({plain(tornado.base)} at the base)"
         yield ReportTable(title, ("factor", "lowest", "at", "highest", "at"), rows)
     uncertainty = report.uncertainty
     if uncertainty is None:

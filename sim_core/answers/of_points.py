@@ -13,16 +13,16 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.rankings import RANKING_HEADS, ranking_rows
 from quorumlab.sim_core.answers.comparisons.tables import (
     PERCENTILE_HEADS,
-    RANKING_HEADS,
     comparison_tables,
     figures_of,
     percentile_rows,
-    ranking_rows,
     short_verdict,
     size_of,
 )
+from quorumlab.sim_core.answers.comparisons.tradeoffs import price_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.point_tables import (
@@ -113,7 +113,7 @@ def compared(
     if question.with_bands:
         from quorumlab.sim_core.inference.stored_bands import with_bands  # imports pandas
 
-        report = replace(report, bands=with_bands(report, ledger, records, time).bands)
+        report = with_bands(report, ledger, records, time)
     return of_slice(findings_of_points(labels, records, report, time, intervals), question.where)
 
 
@@ -260,7 +260,7 @@ def comparisons_of(report: Report, names: Names) -> list[ReportTable]:
         )
         tables.append(
             ReportTable(
-                f"{subject} against {names.point(report.baseline)}",
+                f"{subject} against {names.point(report.verdicts.baseline)}",
                 (part.first, "n", *figures, "verdict"),
                 rows,
                 truncation_note if len(rows) < len(part.rows) else "",
@@ -294,7 +294,7 @@ def _tradeoff_tables(report: Report, names: Names) -> Iterator[ReportTable]:
                 [
                     plain(tradeoff.means(option)[0]),
                     f"{tradeoff.means(option)[1]:,.5g}",
-                    "{} ({})".format(*tradeoff.price(option)).removesuffix(" ()"),
+                    "{} ({})".format(*price_of(tradeoff, option)).removesuffix(" ()"),
                     f"dominated by {names.point(option.dominated_by)}"
                     if option.dominated_by
                     else "on the frontier"

@@ -1,4 +1,4 @@
-"""The `Answer` of a study and its `Statement`s, with the parts that all kinds of answer share.
+"""The `Answer` of a study and its `Statement`s, which are made of a `Claim` and its `Caveat`s.
 
 A statement stores its claim, its cautions and the points that it names separately. An output can
 therefore emphasize or shorten a part without parsing the sentence. `said_once` can also detect that
@@ -7,27 +7,51 @@ two statements have the same caution, and make the second refer to the first.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
-from quorumlab.sim_core.inference.claims import (
-    ONLY_IF_EXACT,
-    Caution,
-    Cautions,
-    Claim,
-    worded,
-)
-from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.ranking import Ranking
 from quorumlab.sim_core.inference.verdicts import Verdict
-from quorumlab.sim_core.system.machine import shell
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.inference.tornado import Tornado
-    from quorumlab.sim_core.inference.tradeoffs import TradeOff
 
 CAUTION = "Caution:"
+
+
+class Claim(NamedTuple):
+    """A sentence without its caution, or a part of one."""
+
+    words: str
+    points: tuple[str, ...] = ()
+    """The labels of the points that the claim names, in that order."""
+    aside: str = ""
+    """The text that follows the words in brackets."""
+
+    @property
+    def text(self) -> str:
+        """The words with the aside."""
+        return f"{self.words} ({self.aside})" if self.aside else self.words
+
+
+class Caveat(NamedTuple):
+    """A `Caution` in words."""
+
+    gist: str
+    """The first clause, which is enough to refer to the caution."""
+    rest: str = ""
+    """The remainder of the caution, starting with its punctuation."""
+    points: tuple[str, ...] = ()
+    """The labels that the gist names."""
+    reasons: tuple[Caveat, ...] = ()
+
+    @property
+    def text(self) -> str:
+        """The whole caution."""
+        because = f", because {in_one_string(self.reasons)}" if self.reasons else ""
+        return f"{self.gist}{self.rest}{because}"
+
+
+def in_one_string(caveats: Iterable[Caveat]) -> str:
+    """Return the texts of several cautions, joined."""
+    return "; ".join(caveat.text for caveat in caveats)
 
 
 class Statement(NamedTuple):
@@ -45,7 +69,7 @@ class Statement(NamedTuple):
     """The text in brackets at the end of the claim, which is best kept on one line."""
     reference: str = ""
     """The start of the aside, if that refers to an earlier caution."""
-    cautions: Cautions = ()
+    cautions: tuple[Caveat, ...] = ()
     """The parts of `caution`, where they are known."""
     metric: str = ""
     """The outcome, if the statement describes its dependence on the factors of a sweep."""
@@ -73,55 +97,32 @@ class Answer:
         return [statement.text for statement in self.statements]
 
 
-def on_last_values(report: Report) -> Iterator[str]:
-    """Explain how to ask about the whole run, if a named metric's last value says little."""
-    for outcome in report.suggestions[:1]:
-        yield (
-            f"{outcome.metric} stands for its last value. For {outcome.words}, "
-            f"run compare with --metric {shell.quote(outcome.name)}"
-        )
-
-
 def stated(
-    claim: Claim, cautions: Cautions = (), lead: str = "", verdict: Verdict | None = None
+    claim: Claim, cautions: Sequence[Caveat] = (), lead: str = "", verdict: Verdict | None = None
 ) -> Statement:
     """Return a claim with its cautions as a statement.
 
     Args:
         claim: The sentence without its cautions.
-        cautions: The reasons to doubt the claim. `ONLY_IF_EXACT` is left out.
+        cautions: The reasons to doubt the claim.
         lead: The start of the claim, which outputs may emphasize.
         verdict: The verdict, if the claim is a finding.
     """
     points = tuple(dict.fromkeys(claim.points))
-    cautions = tuple(caution for caution in cautions if caution != ONLY_IF_EXACT)
     return Statement(
-        claim.text, worded(cautions), lead, verdict, points, claim.aside, cautions=cautions
+        claim.text,
+        in_one_string(cautions),
+        lead,
+        verdict,
+        points,
+        claim.aside,
+        cautions=tuple(cautions),
     )
-
-
-def of_tradeoff(found: TradeOff) -> list[Statement]:
-    """Return the statements of a trade-off. Only the first one has its cautions."""
-    return [
-        stated(claim, () if index else found.cautions) for index, claim in enumerate(found.claims)
-    ]
-
-
-def of_tornados(tornados: Iterable[Tornado]) -> list[Statement]:
-    """Return a statement on the widest swing of each tornado."""
-    return [stated(Claim(tornado.sentence), tornado.cautions) for tornado in tornados]
-
-
-def of_ranking(ranking: Ranking) -> Statement:
-    """Return the statement that names the best point."""
-    is_clear = len(ranking.best) == 1 and not ranking.caution
-    verdict = Verdict.BETTER if is_clear else None
-    return stated(ranking.wording, ranking.cautions, ranking.lead, verdict)
 
 
 def said_once(statements: Iterable[Statement]) -> Iterator[Statement]:
     """Yield the statements, with a short reference in place of a caution that was given before."""
-    given: list[Cautions] = []
+    given: list[tuple[Caveat, ...]] = []
     for statement in statements:
         cautions = statement.cautions
         if not cautions or not any(_ends_with(earlier, cautions) for earlier in given):
@@ -133,13 +134,13 @@ def said_once(statements: Iterable[Statement]) -> Iterator[Statement]:
         given.append(cautions)
 
 
-def _ends_with(cautions: Cautions, last: Cautions) -> bool:
+def _ends_with(cautions: tuple[Caveat, ...], last: tuple[Caveat, ...]) -> bool:
     if not cautions:
         return False
     return cautions[-len(last) :] == last or _ends_with(cautions[-1].reasons, last)
 
 
-def _referring(statement: Statement, reference: str, to: Caution | None = None) -> Statement:
+def _referring(statement: Statement, reference: str, to: Caveat | None = None) -> Statement:
     aside, named = (f"{reference}: {to.gist}", to.points) if to else (reference, ())
     claim = Claim(statement.claim, statement.points + named, aside)
     return stated(claim, (), statement.lead, statement.verdict)._replace(reference=reference)

@@ -1,13 +1,14 @@
-"""Compare points, and describe in words which differences their runs show or leave open.
+"""Compare points, and decide which differences their runs show or leave open.
 
 Two means always differ. The task is to distinguish a real difference from chance, among many
 comparisons at once, and with runs that have failed, never vary or are far from normal.
-docs/explanation/statistics.md has the mathematics.
+docs/explanation/statistics.md has the mathematics. All results here are numbers and enums, and
+`sim_core/answers` puts them into words.
 
 Terms
 -----
 
-- A `Question` holds the user's options, and a `Report` holds all results (both in `findings`).
+- A `Question` holds the user's options (`question`), and a `Report` holds all results (`findings`).
 - A `Column` is one metric at all points, with everything that limits the claims about it.
 - `Evidence` holds the values of two points in a column, with their difference and unadjusted
   p-value.
@@ -16,12 +17,12 @@ Terms
   the *baseline* in one metric. A *finding* is a verdict or an effect that shows a difference.
 - A *fact* is a difference that is the same in every run, and so needs no test.
 - The *smallest effect* is the smallest difference that matters to the user.
-- A `Caution` is a reason to doubt one claim. A *warning* is about all results of an experiment.
+- A `Caution` is a reason to doubt one claim (`caution_kinds`). A *warning* is about all results of an experiment.
 
 The order of events
 -------------------
 
-`report.compare` takes the first five steps, and `answer.answer_of` the last one.
+`report.compare` takes these steps.
 
 1. `question_columns` chooses the metrics, and makes a `Column` of each (`column`).
 2. For each point and metric, `pairing` decides which runs are compared with which runs of the
@@ -31,12 +32,14 @@ The order of events
    a verdict that missing runs could overturn. With uncertain inputs, `over_draws` decides instead.
 5. `ranking` finds the points that can be the best, and the package `sweeps` finds the effects of
    the factors. `tradeoffs` weighs two metrics, and `tornado` serves `design=one_at_a_time`.
-6. `answer` chooses which of these results get a sentence, and in which order.
 
 For example, `new` and the baseline `old` have run with the same five seeds, and lower is better for
 `wait`. Step 2 finds five pairs, whose differences have the mean -2 and a p-value of 0.004. A second
 metric is tested too, with a larger p-value, so step 3 makes that 0.008. No run is missing, so the
-verdict is `better`, and the answer begins with "new is better in wait".
+verdict is `better`.
+
+`changes` compares results and times with earlier ones, and `descriptive` has the statistics of
+figures.
 
 The modules import scipy.stats only inside functions, because its import takes about a second.
 """

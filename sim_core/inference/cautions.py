@@ -24,12 +24,18 @@ is higher both times, so the verdict stands, with the caution that 1 of 10 runs 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
 
-from quorumlab.sim_core.inference.claims import Caution
+from quorumlab.sim_core.inference.caution_kinds import (
+    Caution,
+    Circumstance,
+    MissingRuns,
+    ReversedOrder,
+    SharedRuns,
+)
 from quorumlab.sim_core.inference.differences import (
     Difference,
     difference_of,
@@ -45,26 +51,11 @@ from quorumlab.sim_core.results.means.measurements import (
     resources_behind,
 )
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.text.formatting import apart
 
 MANY_MISSING = 0.2
 """If this share of runs is missing, every finding is withdrawn, regardless of the other runs."""
 FEW_TIMED_APART = 0.1
 """Up to this share of runs may come from other commands without a caution, as after a retry."""
-TIMED_APART = Caution(
-    "the points were timed by different commands",
-    ", and the machine's load may have changed in between. Measure them together in a new workspace",
-)
-MEASURED_ONCE = Caution(
-    "all runs of a point share one measurement",
-    ", because they ran in one batch or process",
-)
-SEED_WITHOUT_EFFECT = Caution(
-    "all replicates of each point are identical",
-    ". If the model has no randomness, set comparison.deterministic=true",
-)
-FEW_REPLICATES = 10
-"""With fewer replicates, skewness cannot be estimated, so its correction does not help."""
 
 
 @dataclass(frozen=True)
@@ -119,7 +110,7 @@ class Evidence:
 
 
 def missing_runs(evidence: Evidence) -> Caution | None:
-    """Name the runs without a finite value, if there are any."""
+    """Count the runs without a finite value, if there are any."""
     sides = (evidence.sample.all_values, evidence.sample.all_baseline)
     if all(np.isfinite(side).all() for side in sides):
         return None
@@ -128,18 +119,14 @@ def missing_runs(evidence: Evidence) -> Caution | None:
         key=lambda labelled: np.isfinite(labelled[1]).mean(),
     )
     (label, side), (other, others) = most_missing_first
-    n_others = int((~np.isfinite(others)).sum())
-    noun = "finite value" if np.isinf(np.concatenate(sides)).any() else "value"
-    return lacking(label, side, noun)._replace(rest=f", and {n_others} of {len(others)} of {other}")
+    has_infinity = bool(np.isinf(np.concatenate(sides)).any())
+    return replace(lacking(label, side), has_infinity=has_infinity, of_other=lacking(other, others))
 
 
-def lacking(label: str, values: Values, what: str) -> Caution:
-    """Say how many runs of a point have no finite value."""
+def lacking(label: str, values: Values) -> MissingRuns:
+    """Count the runs of a point that have no finite value."""
     n_missing = int((~np.isfinite(values)).sum())
-    verb = "has" if n_missing == 1 else "have"
-    return Caution(
-        f"{n_missing} of {len(values)} runs of {label} {verb} no {what}", points=(label,)
-    )
+    return MissingRuns(label, n_missing, len(values), bool(np.isinf(values).any()))
 
 
 def could_be_turned(evidence: Evidence) -> bool:
@@ -176,47 +163,26 @@ def could_be_turned(evidence: Evidence) -> bool:
     return not (low > 0 if (evidence.found.difference or 0) > 0 else high < 0)
 
 
-def on_few_replicates(sizes: Iterable[int]) -> Iterator[str]:
-    """Yield what findings assume if the user has chosen very few replicates.
-
-    >>> list(on_few_replicates([5, 30])), list(on_few_replicates([30]))
-    (['With 5 replicates, the tests assume normal results. Skewed ones need 30.'], [])
-    """
-    n = min(sizes, default=FEW_REPLICATES)
-    if n < FEW_REPLICATES:
-        yield f"With {n} replicates, the tests assume normal results. Skewed ones need 30."
-
-
 def against_pairs(evidence: Evidence) -> Caution | None:
     """Return a caution if the means of all runs are in the opposite order to those of the pairs."""
     means = evidence.sample.stored_means
     difference = evidence.found.difference
     if means is None or not difference or (means[0] - means[1]) * difference >= 0:
         return None
-    mean, baseline_mean = apart(means)
-    return Caution(
-        "with the runs that have no partner", f", the order is reversed ({mean} vs {baseline_mean})"
-    )
+    return ReversedOrder(means)
 
 
 def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:
-    """Explain why a time or memory measure, or a cost based on one, includes more than the run."""
+    """Yield why a time or memory measure, or a cost based on one, includes more than the run."""
     parts = resources_behind(records, metric)
     if PEAK in parts and any(record.stored.ledger_head for record in records):
-        yield Caution(
-            "the peak of a worker includes its earlier runs", ", also those of other points"
-        )
+        yield Circumstance.PEAK_OF_WORKER
     if parts - {PEAK}:
         n_shared = sum(record.timing.further_steps > 0 for record in records)
         if n_shared and parts & {"cpu_seconds", "wall_seconds"}:
-            yield Caution(
-                f"{n_shared} of {len(records)} runs are shared with a longer experiment",
-                ", and their time includes its steps. Measure in a new workspace",
-            )
+            yield SharedRuns(n_shared, len(records))
         if _change_in_mid_run(records):
-            yield Caution(
-                "points may share the steps before an intervention", ", and only one is timed"
-            )
+            yield Circumstance.SHARED_STEPS
 
 
 def are_timed_apart(

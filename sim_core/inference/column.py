@@ -27,15 +27,19 @@ from functools import cached_property
 
 import numpy as np
 
+from quorumlab.sim_core.inference.caution_kinds import (
+    Caution,
+    Cautions,
+    Circumstance,
+    MissingSeeds,
+    ReadLate,
+)
 from quorumlab.sim_core.inference.cautions import (
     MANY_MISSING,
-    SEED_WITHOUT_EFFECT,
-    TIMED_APART,
     Evidence,
     against_pairs,
     are_timed_apart,
 )
-from quorumlab.sim_core.inference.claims import Caution, Cautions
 from quorumlab.sim_core.inference.differences import EXACT
 from quorumlab.sim_core.inference.early_ends import Courses, early_ends
 from quorumlab.sim_core.inference.pairing import Key, Observations, RunValues, sample
@@ -114,14 +118,13 @@ class Column:
         return any(self.courses.values())
 
     @cached_property
-    def when(self) -> str:
-        """The words that name the step of the values. Empty for a running total over all steps."""
-        is_total = all(
+    def is_snapshot(self) -> bool:
+        """Whether the values describe only the last step. A running total covers all steps."""
+        return not all(
             course.is_total
             for point_courses in self.courses.values()
             for course in point_courses.values()
         )
-        return "" if is_total else " at the last step"
 
     @property
     def words(self) -> str:
@@ -199,7 +202,7 @@ class Column:
             if are_timed_apart(
                 self.timed_by[label], self.timed_by.get(other, {}), is_paired=is_paired
             ):
-                return (TIMED_APART,)
+                return (Circumstance.TIMED_APART,)
         return ()
 
     def cautions_for(self, *labels: str) -> Cautions:
@@ -229,16 +232,7 @@ class Column:
             pair = labels[0], labels[-1]
             p = Evidence.of(self.last_collected, pair, self.alpha, is_binary=False).found.p
             matters = p is None or p < self.alpha
-        if not matters:
-            return ()
-        means = " vs ".join(f"{mean:,.4g}" for mean in collected_means)
-        return (
-            Caution(
-                f"the model last collected {means}",
-                ", some steps before this reading at the end. If it resets this value when it "
-                "collects, set collect.again=false",
-            ),
-        )
+        return (ReadLate(tuple(collected_means.tolist())),) if matters else ()
 
     def why_withheld(self, evidence: Evidence) -> Caution | None:
         """Return the reason to withhold a significant difference, if there is one."""
@@ -251,13 +245,10 @@ class Column:
                 seeds = self.points[other].keys()
                 n_missing = len(seeds - self.points[label].keys())
                 if n_missing:
-                    yield Caution(
-                        f"{label} has no run for {n_missing} of the {len(seeds)} seeds of {other}",
-                        points=(label, other),
-                    )
+                    yield MissingSeeds(label, other, n_missing, len(seeds))
         if claim.margin is None:
             yield against_pairs(claim)
         if claim.found.test in EXACT:
             sides = (claim.sample.values, claim.sample.baseline)
             if not self.has_chance and all(map(is_constant, sides)):
-                yield SEED_WITHOUT_EFFECT
+                yield Circumstance.SEED_WITHOUT_EFFECT

@@ -12,11 +12,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from quorumlab.sim_core.inference.caution_kinds import Caution, EarlyEnds
 from quorumlab.sim_core.inference.cautions import Evidence
-from quorumlab.sim_core.inference.claims import Caution
 from quorumlab.sim_core.inference.pairing import Key, RunValues
 from quorumlab.sim_core.results.records.courses import Course
-from quorumlab.sim_core.system.machine import shell
 
 Courses = Mapping[str, Mapping[Key, Course]]
 """The course of a metric in each run, by the point's label and the run's key."""
@@ -56,17 +55,8 @@ def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
     if agrees and (at_common_step.p or 0.0) < last.alpha:
         return None
     label = last.labels[0 if lengths.difference < 0 else 1]
-    early = [end for end in ends[label].values() if end < full_length]
-    where = f"{min(early):g}" + (f" to {max(early):g}" if max(early) > min(early) else "")
-    common_metric, last_metric = (
-        shell.quote(f"last({metric}{window})") for window in (f"[:{int(common_step) + 1}]", "")
-    )
-    return Caution(
-        f"{len(early)} of {len(ends[label])} runs of {label} end at step {where}",
-        f", not {full_length:g}. To compare all runs at step {common_step:g}, pass --metric {common_metric}. "
-        f"If they are complete, pass --metric {last_metric}",
-        (label,),
-    )
+    early = tuple(end for end in ends[label].values() if end < full_length)
+    return EarlyEnds(metric, label, early, len(ends[label]), common_step, full_length)
 
 
 def _as_points(values: Mapping[str, Mapping[Key, float]]) -> dict[str, RunValues]:

@@ -19,7 +19,6 @@ from quorumlab.sim_core.results.records.record import NO_ORIGIN, PointOrigin, Ru
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import is_within, overlap
 from quorumlab.sim_core.runs.points.point_values import differing_settings, plain_name
-from quorumlab.sim_core.system.machine import shell
 
 TYPED_DIGITS = 6
 UNKNOWN = Coordinates()
@@ -270,8 +269,10 @@ def points_of(labels: Sequence[str], records: Sequence[RunRecord]) -> list[Point
     return point_results(labels, records, [{}] * len(labels))
 
 
-def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: str) -> str:
-    """Suggest another baseline for a point that differs from this one in several factors."""
+def nearer_baseline(
+    labels: Sequence[str], factors: Sequence[Factor], baseline: str
+) -> tuple[str, str] | None:
+    """Return a point that differs from the baseline in two factors, and a neighbour of it in one."""
     levels = {
         label: [factor.values[index] for factor in factors] for index, label in enumerate(labels)
     }
@@ -284,12 +285,7 @@ def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: st
 
     point = at_distance(baseline, 2)
     neighbour = None if point is None else at_distance(point, 1)
-    if neighbour is None:
-        return ""
-    return (
-        f"Note: {point} differs from the baseline in two factors. To isolate one of them, "
-        f"run compare with --baseline={shell.quote(neighbour)}"
-    )
+    return None if point is None or neighbour is None else (point, neighbour)
 
 
 def _is_option(factor: Factor, factors: Sequence[Factor]) -> bool:

@@ -28,13 +28,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from quorumlab.sim_core.inference.cautions import (
-    MEASURED_ONCE,
-    Evidence,
-    could_be_turned,
-    missing_runs,
-)
-from quorumlab.sim_core.inference.claims import ONLY_IF_EXACT, Caution
+from quorumlab.sim_core.inference.caution_kinds import Circumstance
+from quorumlab.sim_core.inference.cautions import Evidence, could_be_turned, missing_runs
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import Family
@@ -46,12 +41,6 @@ from quorumlab.sim_core.inference.verdicts import (
     to_settle,
     verdict_of,
 )
-
-COPIES = Caution(
-    "all replicates of each point are identical",
-    ". If the model uses no randomness, set comparison.deterministic=true, or pass --deterministic",
-)
-TOO_FEW_FOR_A_FACT = Caution("two replicates can agree by chance", ", so run more")
 
 
 def smallest_effect_of(column: Column, evidence: Evidence, question: Question) -> float | None:
@@ -92,7 +81,7 @@ def judged(
     cautions = [missing_runs(evidence), *column.cautions_for(*evidence.labels)]
     if estimate.difference is not None and any(map(column.is_measured_once, evidence.labels)):
         verdict = Verdict.UNTESTED
-        cautions.insert(0, MEASURED_ONCE)
+        cautions.insert(0, Circumstance.MEASURED_ONCE)
     elif verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
         claim = (
             evidence if verdict in FINDINGS else replace(evidence, margin=smallest_effect or 0.0)
@@ -104,9 +93,11 @@ def judged(
         else:
             cautions += column.doubts(claim)
     elif verdict == Verdict.UNTESTED and column.are_copies:
-        cautions.append(ONLY_IF_EXACT)
+        cautions.append(Circumstance.ONLY_IF_EXACT)
     elif verdict == Verdict.UNTESTED:
-        cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
+        cautions.append(
+            Circumstance.TOO_FEW_FOR_A_FACT if column.has_chance else Circumstance.COPIES
+        )
     family_size = family.n_main if column.is_main else family.n_all
     n_needed = None
     n_to_settle = None
@@ -130,7 +121,7 @@ def judged(
         meaning,
         tuple(filter(None, cautions)),
         observations,
-        column.when,
+        column.is_snapshot,
         column.words,
         is_shifted=is_shifted,
         replicates_to_settle=n_to_settle,

@@ -21,12 +21,11 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.inference.cautions import MANY_MISSING, Evidence, missing_runs
-from quorumlab.sim_core.inference.claims import Claim
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.pairing import Key, mean_of, values_by_point
-from quorumlab.sim_core.inference.ranking import Ranking, Standing, missing_values
+from quorumlab.sim_core.inference.ranking import Decision, Ending, Ranking, Standing, missing_values
 from quorumlab.sim_core.inference.uncertainty.inputs import Influence, Information, Inputs
 from quorumlab.sim_core.inference.uncertainty.ranges import (
     FEWEST_DRAWS,
@@ -44,12 +43,10 @@ from quorumlab.sim_core.results.means.per_draw import has_several_seeds
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings.metrics.meanings import Direction
-from quorumlab.sim_core.text.formatting import percent
 
 FEWEST_FOR_A_VERDICT = 6
 """With fewer draws, all of them agree by chance too often."""
 MAX_INFLUENCES = 60
-MAX_NAMED = 3
 
 
 @dataclass(frozen=True)
@@ -103,7 +100,7 @@ class Draws:
                 filter(None, [missing_runs(evidence), *column.cautions_for(*evidence.labels)])
             ),
             sample=observations,
-            when=column.when,
+            is_snapshot=column.is_snapshot,
             words=column.words,
             spread=spread,
             alpha=alpha,
@@ -251,25 +248,21 @@ def ranking_over_draws(column: Column) -> Ranking | None:
         (standing for standing in standings[1:] if standing.chance_alone),
         key=lambda standing: -standing.chance_alone,
     )
-    named = [
-        f"{standing.label} in {percent(standing.chance_alone)}" for standing in rivals[:MAX_NAMED]
-    ]
-    alone = standings[0].chance_alone
-    share = "every draw" if alone == 1 else f"{percent(alone)} of draws"
-    claim = f" and is the best in {share}" + (f"; {', '.join(named)}" if named else "")
-    ties = float((~is_alone).mean())
-    if not is_alone.any():
-        claim = ". Several points tie for the best in every draw"
-    elif ties:
-        claim += f". Several points tie in another {percent(ties)}"
+    decision = Decision(
+        Ending.OVER_DRAWS,
+        tuple(standing.label for standing in rivals),
+        tied_share=float((~is_alone).mean()),
+    )
+    cautions = (
+        *column.cautions_for(*(standing.label for standing in standings)),
+        *missing_values(column),
+    )
     return Ranking(
         column.metric,
         column.meaning,
         tuple(standings),
-        Claim(claim, tuple(standing.label for standing in rivals[:MAX_NAMED])),
-        (
-            *column.cautions_for(*(standing.label for standing in standings)),
-            *missing_values(column),
-        ),
-        when=column.when,
+        decision,
+        cautions,
+        column.alpha,
+        column.is_snapshot,
     )

@@ -141,11 +141,11 @@ class LeftOut:
 
     point: str
     n: int
-    reason: str
-
-    def __str__(self) -> str:
-        runs = "run" if self.n == 1 else "runs"
-        return f"{self.point}: {self.n} {runs} {self.reason}"
+    state: str = "finished"
+    error: str | None = None
+    """The first error among the runs."""
+    compared_with: str | None = None
+    """For finished runs: the point in which they lack a partner."""
 
 
 def values_by_point(
@@ -247,7 +247,7 @@ def left_out(records: Sequence[RunRecord], baseline: str, paired: Container[str]
         if record.state != "finished":
             unfinished.setdefault((record.label, record.state), []).append(record)
     gaps = [
-        LeftOut(label, len(runs), _reason(state, runs))
+        LeftOut(label, len(runs), state, next((run.error for run in runs if run.error), None))
         for (label, state), runs in unfinished.items()
     ]
     finished: dict[str, list[RunRecord]] = {}
@@ -255,12 +255,6 @@ def left_out(records: Sequence[RunRecord], baseline: str, paired: Container[str]
         if record.state == "finished" and (record.label == baseline or record.label in paired):
             finished.setdefault(record.label, []).append(record)
     return gaps + _without_partner(finished, baseline)
-
-
-def _reason(state: str, runs: Sequence[RunRecord]) -> str:
-    error = next((run.error for run in runs if run.error), None)
-    word = state if state in LOST else f"not finished ({state})"
-    return f"{word}: {error}" if error else word
 
 
 def _without_partner(finished: Mapping[str, Sequence[RunRecord]], baseline: str) -> list[LeftOut]:
@@ -272,9 +266,8 @@ def _without_partner(finished: Mapping[str, Sequence[RunRecord]], baseline: str)
         n_common = len(keys & baseline_keys)
         if label == baseline or not n_common:
             continue
-        reason = "without a partner, only from the comparison with {}"
         if len(keys) > n_common:
-            excluded.append(LeftOut(label, len(keys) - n_common, reason.format(baseline)))
+            excluded.append(LeftOut(label, len(keys) - n_common, compared_with=baseline))
         if len(baseline_keys) > n_common:
-            excluded.append(LeftOut(baseline, len(baseline_keys) - n_common, reason.format(label)))
+            excluded.append(LeftOut(baseline, len(baseline_keys) - n_common, compared_with=label))
     return excluded

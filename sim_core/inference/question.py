@@ -45,6 +45,8 @@ class Question:
     """Whether a design has drawn the points."""
     is_table: bool = False
     """Whether the runs are another program's, whose labels are values of columns."""
+    paired_by: tuple[str, ...] = ()
+    """The columns of such a table that pair its runs, unless they are seeds."""
     with_bands: bool = False
     with_effects: bool = True
     with_verdicts: bool = True

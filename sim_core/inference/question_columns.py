@@ -12,9 +12,7 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 
 import numpy as np
 
-from quorumlab.sim_core.inference.cautions import (
-    resource_cautions,
-)
+from quorumlab.sim_core.inference.cautions import resource_cautions
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.pairing import (
     EndedRuns,

@@ -18,7 +18,7 @@ itself:
   all stored runs.
 
 For example, a, b and c have the means 10, 9.8 and 5, and higher is better. If a beats c but not b,
-the sentence says that a has the highest mean, and that b could also be the best.
+the ending is `OPEN`: a has the highest mean, and b could also be the best.
 """
 
 from __future__ import annotations
@@ -26,29 +26,26 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.cautions import (
-    MANY_MISSING,
-    MEASURED_ONCE,
-    lacking,
-)
-from quorumlab.sim_core.inference.claims import (
-    NOT_TESTED,
+from quorumlab.sim_core.inference.caution_kinds import (
     Caution,
     Cautions,
-    Claim,
-    worded,
+    DoubtfulLoser,
+    DroppedEarly,
+    MoreMissing,
+    NoResultsYet,
 )
+from quorumlab.sim_core.inference.cautions import MANY_MISSING, lacking
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import p_of_lead
 from quorumlab.sim_core.inference.pairing import mean_of, sample
 from quorumlab.sim_core.inference.selection import Race, select_best
 from quorumlab.sim_core.results.events import is_constant
-from quorumlab.sim_core.settings.metrics.meanings import Direction, Metric
-from quorumlab.sim_core.text.formatting import apart, first_few, percent, some, with_margin
+from quorumlab.sim_core.settings.metrics.meanings import Metric
 
 MIN_POINTS = 3
 MAX_TESTS = 10_000
@@ -88,6 +85,45 @@ class Standing(NamedTuple):
     """With uncertain inputs: the margins of error of `mean` and `behind`."""
 
 
+class Ending(Enum):
+    """How the search for the best point has ended."""
+
+    CONFIDENT = auto()
+    """Tests have ruled out all other points."""
+    CERTAIN = auto()
+    """All other points are worse in every run, so no test was needed."""
+    TIED = auto()
+    """The rivals have exactly the leader's value."""
+    OPEN = auto()
+    """The rivals could also be the best, and the other points are ruled out."""
+    NONE_RULED_OUT = auto()
+    COPIES = auto()
+    """Nothing was tested, because all replicates are identical in every metric."""
+    CONSTANT = auto()
+    """Nothing was tested, because all replicates are identical in this metric."""
+    MEASURED_ONCE = auto()
+    """Nothing was tested, because the runs of each point share one measurement."""
+    SINGLE_RUNS = auto()
+    """Nothing was tested, because no point has two values."""
+    SELECTION = auto()
+    """A sequential selection has kept the leader and its rivals."""
+    OVER_DRAWS = auto()
+    """Inputs are uncertain, and each rival is the only best in some draws."""
+
+
+class Decision(NamedTuple):
+    """What the runs show about the leader of a ranking."""
+
+    ending: Ending
+    rivals: tuple[str, ...] = ()
+    """The points that compete with the leader, the closest first."""
+    race: Race | None = None
+    waiting: tuple[str, ...] = ()
+    """The points that remain in the `race`, and lack a result of its current round."""
+    tied_share: float = 0.0
+    """The share of the draws in which several points are the best."""
+
+
 @dataclass(frozen=True)
 class Ranking:
     """The points in one metric, from the best mean to the worst."""
@@ -95,82 +131,16 @@ class Ranking:
     metric: str
     meaning: Metric
     standings: tuple[Standing, ...]
-    claim: Claim
-    """The part of the sentence that follows the `lead`."""
+    decision: Decision
     cautions: Cautions
-    when: str = ""
-    """The words that name the step of the values."""
-    is_selection: bool = False
-    """Whether a sequential selection has decided."""
-
-    @property
-    def caution(self) -> str:
-        """The cautions as text."""
-        return worded(self.cautions)
+    alpha: float
+    is_snapshot: bool
+    """See `Column.is_snapshot`."""
 
     @property
     def best(self) -> list[str]:
         """The points that could be the best, best mean first."""
         return [standing.label for standing in self.standings if standing.can_be_best]
-
-    @property
-    def means(self) -> list[str]:
-        """The means as text."""
-        texts = apart([standing.mean for standing in self.standings])
-        pairs = zip(self.standings, texts, strict=True)
-        return [with_margin(standing.mean, standing.margin) or text for standing, text in pairs]
-
-    @property
-    def statuses(self) -> list[str]:
-        """The status of each point, in the words of the sentence."""
-        stays = "best" if len(self.best) == 1 else "could be best"
-        leaves = "dropped" if self.is_selection else "ruled out"
-        texts = [stays if standing.can_be_best else leaves for standing in self.standings]
-        if self.standings[0].chance_best is not None:
-            texts = list(map(_chances_in_words, self.standings))
-        texts[0] += " (caution)" if self.caution else ""
-        pairs = zip(texts, self.standings, strict=True)
-        return [
-            f"{text}; {standing.n_missing} missing" if standing.n_missing else text
-            for text, standing in pairs
-        ]
-
-    @property
-    def lead(self) -> str:
-        """The start of the sentence."""
-        first, *rest = self.standings
-        sign = 1 if self.meaning.better == Direction.HIGHER else -1
-        superlative = "highest" if sign > 0 else "lowest"
-        value = f"{self.means[0]} {self.meaning.unit}".rstrip()
-        ahead = [other for other in rest if sign * other.mean > sign * first.mean]
-        if any(first.n_missing or not other.n_missing for other in ahead):
-            return f"{first.label} leads in {self.metric}{self.when} on the seeds that the points share"
-        among = " among the points with all values" if ahead else ""
-        verb = "shares" if any(other.mean == first.mean for other in rest) else "has"
-        mean = "mean of" if "(" in self.metric else "mean"
-        return f"{first.label} {verb} the {superlative} {mean} {self.metric}{self.when} ({value}){among}"
-
-    @property
-    def answer(self) -> str:
-        """The sentence without its caution."""
-        return f"{self.lead}{self.claim.text}"
-
-    @property
-    def wording(self) -> Claim:
-        """The answer, with the points that it names."""
-        return Claim(self.answer, (self.standings[0].label, *self.claim.points))
-
-    @property
-    def sentence(self) -> str:
-        """The answer, with its caution."""
-        return self.answer + (f". Caution: {self.caution}" if self.caution else "")
-
-
-def _chances_in_words(standing: Standing) -> str:
-    text = f"best in {percent(standing.chance_alone)}"
-    if standing.chance_tied:
-        text += f", tied in {percent(standing.chance_tied)}"
-    return text
 
 
 def rank_points(
@@ -186,7 +156,7 @@ def rank_points(
     field = _Field(column, decided or {})
     order = field.ordered()
     selected = _of_race(field, order, race) if race else None
-    best, claim = selected or _of_subset(field, order)
+    best, decision = selected or _of_subset(field, order)
     order = [best[0], *(label for label in order if label != best[0])]
     possible = set(best)
     standings = []
@@ -215,10 +185,10 @@ def rank_points(
         column.metric,
         column.meaning,
         tuple(standings),
-        claim,
+        decision,
         tuple(filter(None, cautions)),
-        when=column.when,
-        is_selection=selected is not None,
+        column.alpha,
+        column.is_snapshot,
     )
 
 
@@ -313,8 +283,8 @@ class _Field:
             yield from (other for other in untested if self.beats(other, label))
 
 
-def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
-    """Return the points that cannot be ruled out, and the end of the sentence about them."""
+def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Decision]:
+    """Return the points that cannot be ruled out, and why they remain."""
     column = field.column
     leaders = order[: max(MIN_POINTS, MAX_TESTS // len(order))]
     best = [
@@ -327,28 +297,26 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
     for label in order if len(best) == 1 else ():
         if field.decided.get((best[0], label)) is False:
             best += [winner for winner in field.winners.get(label, [label]) if winner not in best]
+    return best, _decision(column, best, order)
+
+
+def _decision(column: Column, best: Sequence[str], order: Sequence[str]) -> Decision:
     if len(best) == 1:
-        sure = "" if column.are_facts(*order) else f", with {percent(1 - column.alpha)} confidence"
-        return best, Claim(f" and is the best in this metric{sure}")
+        return Decision(Ending.CERTAIN if column.are_facts(*order) else Ending.CONFIDENT)
     if column.are_facts(*best) and len({column.finite[label][0] for label in best}) == 1:
-        return best, Claim(f" with {some(best[1:])}", first_few(best[1:]))
+        return Decision(Ending.TIED, tuple(best[1:]))
     if column.are_copies:
-        return best, Claim(f", followed by {some(order[1:])}", first_few(order[1:]), NOT_TESTED)
+        return Decision(Ending.COPIES, tuple(order[1:]))
     if len(best) < len(order):
-        return best, Claim(f"; {some(best[1:])} could also be the best", first_few(best[1:]))
+        return Decision(Ending.OPEN, tuple(best[1:]))
+    samples = column.finite.values()
     if all(map(column.is_measured_once, order)):
-        return best, Claim(f", but nothing could be tested: {MEASURED_ONCE.text}")
-    if all(len(values) < 2 for values in column.finite.values()):
-        return best, Claim(
-            ", but nothing could be tested: each point needs at least two replicates"
-        )
-    if not (column.is_binary or column.has_chance) and all(
-        map(is_constant, column.finite.values())
-    ):
-        return best, Claim(
-            ", but nothing could be tested: all replicates of each point are identical"
-        )
-    return best, Claim(", but no point can be ruled out as the best")
+        return Decision(Ending.MEASURED_ONCE)
+    if all(len(values) < 2 for values in samples):
+        return Decision(Ending.SINGLE_RUNS)
+    if not (column.is_binary or column.has_chance) and all(map(is_constant, samples)):
+        return Decision(Ending.CONSTANT)
+    return Decision(Ending.NONE_RULED_OUT)
 
 
 def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
@@ -368,8 +336,8 @@ def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
     ]
 
 
-def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], Claim] | None:
-    """Return the points that remain in a selection, and the end of the sentence about them.
+def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], Decision] | None:
+    """Return the points that remain in a selection, and its state.
 
     Return None if the selection cannot decide the ranking, in particular if later runs have put a
     dropped point ahead.
@@ -378,35 +346,17 @@ def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str]
     if order[0] not in remaining or order[0] in field.winners:
         return None
     best = [label for label in order if label in remaining and label not in field.winners]
-    rivals = f"; {some(best[1:])} could also be the best" if best[1:] else ""
-    named = first_few(best[1:])
+    rivals = tuple(best[1:])
     are_copies = all(is_constant(field.column.finite[label]) for label in best)
     if len(remaining) > len(best) == 1 or (rivals and are_copies):
         return None
-    if waiting:
-        late = some(waiting)
-        return best, Claim(
-            f"{rivals}. The selection is undecided, because runs of {late} have no result",
-            named + first_few(waiting),
-        )
-    if rivals:
-        return best, Claim(
-            f"{rivals}. The selection is undecided at the maximum of {race.maximum:,} replicates: "
-            "raise experiment.until.maximum or experiment.until.within",
-            named,
-        )
-    level = percent(1 - race.alpha)
-    return best, Claim(f" and is the best or within {race.within:g} of it, with {level} confidence")
+    return best, Decision(Ending.SELECTION, rivals, race, tuple(waiting))
 
 
 def _dropped_early(field: _Field, leader: str, race: Race) -> Caution | None:
     if leader in _selection(field, race)[0]:
         return None
-    return Caution(
-        f"the selection dropped {leader} after {len(field.column.points[leader]):,} replicates",
-        ", and the others did worse later. Repeat it with a larger experiment.replicates",
-        (leader,),
-    )
+    return DroppedEarly(leader, len(field.column.points[leader]))
 
 
 def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> Caution | None:
@@ -422,9 +372,7 @@ def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> Cautio
                 break
             first_doubts = first_doubts or doubts
         else:
-            return Caution(
-                f"{label} may be ruled out wrongly", points=(label,), reasons=first_doubts
-            )
+            return DoubtfulLoser(label, first_doubts)
     return None
 
 
@@ -432,11 +380,8 @@ def missing_values(column: Column) -> Iterator[Caution]:
     """Yield cautions about the points that lack values."""
     gaps = [label for label, values in column.values.items() if not np.isfinite(values).all()]
     for label in gaps[:MAX_DOUBTED]:
-        values = column.values[label]
-        yield lacking(label, values, "finite value" if np.isinf(values).any() else "value")
-    more = gaps[MAX_DOUBTED:]
-    if more:
-        yield Caution(f"values are also missing for {some(more)}", points=first_few(more))
-    late = [label for label, values in column.values.items() if not len(values)]
-    if late:
-        yield Caution(f"there are no results yet for {some(late)}", points=first_few(late))
+        yield lacking(label, column.values[label])
+    if more := gaps[MAX_DOUBTED:]:
+        yield MoreMissing(tuple(more))
+    if late := [label for label, values in column.values.items() if not len(values)]:
+        yield NoResultsYet(tuple(late))

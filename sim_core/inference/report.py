@@ -15,10 +15,6 @@ The families of tests are formed here:
 
 For example, two points besides the baseline and three main outcomes give six tests. The smallest
 p-value must then be below 0.05 / 6. Twenty further metrics that are minor do not change that.
-
-A report can hold both verdicts and effects of factors. `_is_sweep` decides which of them are the
-answer. `rate=1,2,3` and `plan=a,b,c` ask how the results depend on that factor. A study's named
-points, or a baseline that the user has chosen, ask how the points compare.
 """
 
 from __future__ import annotations
@@ -34,11 +30,11 @@ from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import Family, holm_with_priority
 from quorumlab.sim_core.inference.factors import (
     PointResult,
-    baseline_hint,
     factors_of,
+    nearer_baseline,
     points_of,
 )
-from quorumlab.sim_core.inference.findings import Report
+from quorumlab.sim_core.inference.findings import Distributions, Outcomes, Report, Verdicts
 from quorumlab.sim_core.inference.judging import judged, smallest_effect_of
 from quorumlab.sim_core.inference.pairing import (
     left_out,
@@ -49,7 +45,7 @@ from quorumlab.sim_core.inference.question_columns import columns_of, metrics_of
 from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking, rank_points
 from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
-from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.inference.uncertainty.ranges import Percentile, percentile_of
 from quorumlab.sim_core.inference.verdicts import (
     EXPLAINED,
@@ -130,45 +126,34 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         for column in ([] if question.one_at_a_time else directions)
     )
     single_point_means = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
-    names = points[0].names
     swings = []
     if keys := question.one_at_a_time:
         settings = {record.label: record.point for record in records}
         from quorumlab.sim_core.inference.tornado import tornados
 
-        swings = [
-            tornado._replace(names=names)
-            for column in columns
-            for tornado in tornados(column, settings, keys)
-        ]
+        swings = [tornado for column in columns for tornado in tornados(column, settings, keys)]
+    by_metric = {column.metric: column for column in columns}
     return Report(
-        baseline=baseline,
-        alpha=question.alpha,
-        smallest=question.smallest,
-        comparisons=comparisons,
-        left_out=tuple(left_out(records, baseline, paired)),
-        hint=baseline_hint(labels, factors, baseline),
+        question,
+        Verdicts(
+            baseline,
+            comparisons,
+            tuple(left_out(records, baseline, paired)),
+            all(record.details.get("reproducible") is not False for record in records),
+            nearer_baseline(labels, factors, baseline),
+        ),
+        Outcomes(by_metric, tuple(suggestions(records, list(by_metric)))),
+        Distributions(
+            {name: single_point_means[name] for name in by_metric if name in single_point_means},
+            tuple(_percentiles(runs, columns, question)),
+        ),
         rankings=tuple(filter(None, rankings)),
-        warnings=tuple(run_warnings(records, is_exact=question.is_deterministic)),
-        is_baseline_chosen=question.baseline is not None,
-        is_reproducible=all(record.details.get("reproducible") is not False for record in records),
-        is_exact=any(column.is_exact for column in columns),
-        is_last_step=any(column.is_last_step for column in columns),
-        outcomes={column.metric: column for column in columns},
-        suggestions=tuple(suggestions(records, [column.metric for column in columns])),
-        means={
-            column.metric: single_point_means[column.metric]
-            for column in columns
-            if column.metric in single_point_means
-        },
-        batched=tuple(column.metric for column in columns if column.batch_sizes),
-        uncertainty=_with_own_chance(draws.summary(columns, baseline), question) if draws else None,
-        tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
-        percentiles=tuple(_percentiles(runs, columns, question)),
-        tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
         sweep=sweep,
-        is_sweep=sweep is not None and _is_sweep(sweep.layout, question),
-        names=names,
+        tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
+        tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
+        uncertainty=_with_own_chance(draws.summary(columns, baseline), question) if draws else None,
+        warnings=tuple(run_warnings(records, is_exact=question.is_deterministic)),
+        names=points[0].names,
     )
 
 
@@ -233,14 +218,6 @@ def _sweep(
     known |= {column.metric: column for column in columns_of(records, labels, question, more)}
     ordered = [known[metric] for metric in metrics]
     return sweep_of(layout, ordered, question.smallest, max(record.horizon for record in records))
-
-
-def _is_sweep(layout: Layout, question: Question) -> bool:
-    """Return whether the user asks how results depend on values, not how named points compare."""
-    if question.baseline or question.race or question.tradeoff or len(layout.labels) < MIN_POINTS:
-        return False
-    is_swept = question.is_table or bool(question.one_at_a_time)
-    return is_swept or not (layout.has_own_names and question.with_verdicts)
 
 
 def _ranking_over_draws(column: Column) -> Ranking | None:

@@ -50,17 +50,22 @@ def with_bands(
         records: The runs.
         time: The experiment's time settings.
     """
-    ranked = (comparison.point for comparison in sorted(report.comparisons, key=by_p_value))
-    labels = set(list(dict.fromkeys([report.baseline, *ranked]))[:MAX_POINTS])
+    ranked = (
+        comparison.point for comparison in sorted(report.verdicts.comparisons, key=by_p_value)
+    )
+    labels = set(list(dict.fromkeys([report.verdicts.baseline, *ranked]))[:MAX_POINTS])
     runs = [record for record in runs_of_whole_points(records) if record.label in labels]
     stored = stored_series(ledger, runs[:MAX_POINTS])
     has_cost = meanings_of(records).has_cost
-    metrics = [*(comparison.metric for comparison in report.comparisons), *report.means]
+    metrics = [
+        *(comparison.metric for comparison in report.verdicts.comparisons),
+        *report.distributions.means,
+    ]
     series_names = dict.fromkeys(
         series_behind(metric, stored, has_cost=has_cost) for metric in metrics
     )
     candidates = (
-        read_bands(ledger, runs, name, report.baseline, report.alpha, time)
+        read_bands(ledger, runs, name, report.verdicts.baseline, report.question.alpha, time)
         for name in series_names
         if name
     )
@@ -69,7 +74,8 @@ def with_bands(
         bands.append(series_bands)
         if len(bands) == MAX_SERIES:
             break
-    return replace(report, bands=tuple(sorted(bands, key=_is_total)))
+    distributions = replace(report.distributions, bands=tuple(sorted(bands, key=_is_total)))
+    return replace(report, distributions=distributions)
 
 
 def _is_total(bands: Bands) -> bool:

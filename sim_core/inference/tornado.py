@@ -7,14 +7,12 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.claims import Cautions
+from quorumlab.sim_core.inference.caution_kinds import Cautions
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import difference_of
 from quorumlab.sim_core.inference.over_draws import complete_draws
 from quorumlab.sim_core.inference.pairing import mean_of
 from quorumlab.sim_core.inference.skewness import SumOfMeans
-from quorumlab.sim_core.results.factor_names import PLAIN_NAMES, FactorNames
-from quorumlab.sim_core.text.formatting import apart
 
 
 class Swing(NamedTuple):
@@ -31,31 +29,13 @@ class Tornado(NamedTuple):
     """The swings of a metric, or of its difference between two scenarios, the widest first."""
 
     metric: str
-    subject: str
+    scenarios: tuple[str, str] | None
+    """The labels of the bases of a scenario and of the first one, if the swings are differences."""
     base: float
     swings: tuple[Swing, ...]
     is_clear: bool
     """Whether the widest swing is more than chance would explain."""
     cautions: Cautions = ()
-    names: FactorNames = PLAIN_NAMES
-
-    @property
-    def sentence(self) -> str:
-        """The widest swing in words."""
-        first = self.swings[0]
-        low, high = apart([first.low, first.high])
-        if not self.is_clear:
-            return (
-                f"no factor clearly moves {self.subject}. The widest swing is from {low} to {high}"
-            )
-        name = self.names.short(first.factor)
-        return f"{self.subject} depends most on {name}: from {low} at {first.low_at} to {high} at {first.high_at}"
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the tornado as JSON-compatible values."""
-        fields = self._asdict()
-        del fields["cautions"], fields["names"]
-        return fields | {"swings": [swing._asdict() for swing in self.swings]}
 
 
 def tornados(
@@ -90,8 +70,6 @@ def tornados(
                 Swing(key, values[low], rows[low][place], values[high], rows[high][place])
             )
         swings.sort(key=lambda swing: swing.low - swing.high)
-        scenarios = (labels[index].removeprefix("base_") for index in (start, 0))
-        subject = "{} of {} minus {}".format(column.metric, *scenarios) if start else column.metric
         if swings[0].high > swings[0].low:
             ends = values.index(swings[0].high), values.index(swings[0].low)
             signs = {labels[start + ends[0]]: 1, labels[start + ends[1]]: -1}
@@ -99,7 +77,7 @@ def tornados(
             is_clear = _is_clear(column, signs, column.alpha / n_per_scenario)
             yield Tornado(
                 column.metric,
-                subject,
+                (labels[start], labels[0]) if start else None,
                 values[0],
                 tuple(swings),
                 is_clear,

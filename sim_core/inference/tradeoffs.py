@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
-from typing import Any
+from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.claims import Caution, Cautions, Claim, worded
+from quorumlab.sim_core.inference.caution_kinds import Cautions, UnusedValues
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.over_draws import complete_draws
 from quorumlab.sim_core.inference.pairing import mean_of
@@ -22,12 +21,16 @@ from quorumlab.sim_core.inference.uncertainty.frontier import (
     usual_prices,
 )
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.text.formatting import first_few, percent, plain, some, to_precision
 
 MAX_DOMINATED = 2
-MAX_STEPS = 4
-MAX_TIED = 3
-NO_ENDS = (-math.inf, math.inf)
+
+
+class Dominance(NamedTuple):
+    """How certain it is that a point is dominated. Without either field, the runs show it."""
+
+    share_of_draws: float | None = None
+    open_metric: str | None = None
+    """The metric in which the difference is not significant, although it is in the other."""
 
 
 @dataclass(frozen=True)
@@ -44,8 +47,8 @@ class TradeOff:
     options: tuple[Option, ...]
     is_priced: bool
     """Whether the user has named the metrics as cost and effect."""
-    certainty: dict[str, str | None]
-    """For the first dominated points, words for how certain the dominance is."""
+    certainty: dict[str, Dominance | None]
+    """For the first `MAX_DOMINATED` dominated points. None if the runs show no difference."""
     draws: dict[str, Values] = field(default_factory=dict)
     """With uncertain inputs, each point's values of the two metrics `[2, draws]`."""
     prices: Values | None = None
@@ -60,117 +63,9 @@ class TradeOff:
     is_shown: bool = False
     """Whether the runs show that one point is better in the cost, and another in the effect."""
 
-    def price(self, option: Option) -> tuple[str, str]:
-        """Return an option's cost per unit, rounded to suit its interval, and that interval."""
-        price = option.cost_per_unit or 0.0
-        low, high = self.intervals.get(option.label, (price, price))
-        if high - low <= 1e-6 * abs(price):
-            return plain(option.cost_per_unit), ""
-        level = f"{percent(1 - self.alpha)} interval"
-        if math.isinf(high):
-            lower_bound = f"at least {to_precision(low, low)}, but " if low > 0 else ""
-            return (
-                f"about {to_precision(price, price)}",
-                f"{level}: {lower_bound}there may be no gain",
-            )
-        below, above = (max(gap, 1e-6 * abs(price)) for gap in (price - low, high - price))
-        ends = f"{to_precision(low, below)} to {to_precision(high, above)}"
-        return to_precision(price, min(below, above)), f"{level} {ends}"
-
-    @property
-    def caution(self) -> str:
-        """The cautions as text."""
-        return worded(self.cautions)
-
     def means(self, option: Option) -> tuple[float, float]:
         """Return a point's means in the two metrics."""
         return self.signs[0] * option.cost + 0.0, self.signs[1] * option.gain + 0.0
-
-    @property
-    def claims(self) -> Iterator[Claim]:
-        """The claims about the trade-off."""
-        cost, effect = self.metrics
-        dominated = [
-            (option.label, option.dominated_by) for option in self.options if option.dominated_by
-        ]
-        places: dict[tuple[float, float], list[Option]] = {}
-        for option in (option for option in self.options if option.is_on_frontier):
-            places.setdefault((option.cost, option.gain), []).append(option)
-        frontier = [tied[:MAX_TIED] for tied in places.values()]
-        priced = [tied for tied in frontier if tied[0].cost_per_unit is not None]
-        if self.is_priced and priced:
-            shown = [frontier[0], *priced[:MAX_STEPS]]
-            names = [" or ".join(option.label for option in tied) for tied in shown]
-            steps = []
-            for tied, cheaper, name in zip(priced, names, names[1:], strict=False):
-                price, interval = self.price(tied[0])
-                step = f"{price} from {cheaper} to {name}"
-                steps.append(f"{step} ({interval})" if interval else step)
-            how = "gained" if self.signs[1] > 0 else "avoided"
-            more = f"; and {len(priced) - MAX_STEPS} more steps" if priced[MAX_STEPS:] else ""
-            named = tuple(option.label for tied in shown for option in tied)
-            yield Claim(f"each unit of {effect} {how} costs {'; then '.join(steps)}{more}", named)
-        undominated = [option for option in self.options if not option.dominated_by]
-        trading = []
-        if not self.is_priced and len(self.options) > 2 and self.is_shown:
-            labels = [option.label for option in undominated]
-            trading = [Claim(f"{some(labels)} trade {cost} against {effect}", first_few(labels))]
-        # Among many dominated points, the first two are an arbitrary choice and must not lead.
-        has_many_dominated = len(dominated) > MAX_DOMINATED
-        first = [pair for pair in dominated[:MAX_DOMINATED] if self.certainty[pair[0]] is not None]
-        if has_many_dominated and trading:
-            yield from trading
-        elif has_many_dominated and first and not self.is_priced:
-            labels = [option.label for option in undominated]
-            yield Claim(
-                f"on average, every point except {some(labels)} is dominated in {cost} and {effect}",
-                first_few(labels),
-            )
-        for label, winner in first:
-            yield Claim(
-                f"{label} is dominated: on average, {winner} is at least as good "
-                f"in both {cost} and {effect}{self.certainty[label]}",
-                (label, winner),
-            )
-        rest = [label for label, _ in dominated[MAX_DOMINATED:]]
-        if rest:
-            words = "also dominated" if first else "dominated"
-            yield Claim(f"{words} on average: {some(rest)}", first_few(rest))
-        off_frontier = [option.label for option in undominated if not option.is_on_frontier]
-        if self.is_priced and off_frontier:
-            yield Claim(
-                f"at no price is the best on average: {some(off_frontier)}", first_few(off_frontier)
-            )
-        if not has_many_dominated:
-            yield from trading
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the trade-off as JSON-compatible values."""
-        points = [
-            {
-                "label": option.label,
-                **dict(zip(("cost", "effect"), self.means(option), strict=True)),
-                "dominated_by": option.dominated_by,
-                "is_on_frontier": option.is_on_frontier,
-                "cost_per_unit": option.cost_per_unit if self.is_priced else None,
-                **{
-                    f"cost_per_unit_ci_{side}": end if math.isfinite(end) else None
-                    for side, end in zip(
-                        ("low", "high"), self.intervals.get(option.label, NO_ENDS), strict=True
-                    )
-                },
-            }
-            for option in self.options
-        ]
-        return {
-            "cost": self.metrics[0],
-            "effect": self.metrics[1],
-            "points": points,
-            "caution": self.caution or None,
-            "prices": None if self.prices is None else self.prices.tolist(),
-            "chance_best": {label: chances.tolist() for label, chances in self.chances.items()},
-            "value_of_information": None if self.information is None else self.information.tolist(),
-        }
 
 
 def tradeoff_of(
@@ -220,11 +115,8 @@ def tradeoff_of(
         is_shown=_ends_differ(options, (cost, effect)),
     )
     if n_used < n_all:
-        unit = "draws" if draws else "runs of a point"
-        gist = f"{n_all - n_used:,} of {n_all:,} {unit} lack a value and are left out"
-        tradeoff = replace(
-            tradeoff, cautions=(Caution(gist, ", which may change this"), *tradeoff.cautions)
-        )
+        unused = UnusedValues(n_all - n_used, n_all, are_draws=bool(draws))
+        tradeoff = replace(tradeoff, cautions=(unused, *tradeoff.cautions))
     if prices is not None:
         intervals = dict(_price_intervals(options, cost, effect, draws))
         tradeoff = replace(tradeoff, intervals=intervals, alpha=cost.alpha)
@@ -267,12 +159,12 @@ def _price_intervals(
 
 def _certainty(
     label: str, winner: str, columns: Sequence[Column], draws: dict[str, Values]
-) -> str | None:
+) -> Dominance | None:
     """Return how sure it is that a point is dominated, or None if the runs show no difference."""
     if draws:
         signs = np.array([[column.sign] for column in columns])
         share = float((signs * (draws[winner] - draws[label]) >= 0).all(axis=0).mean())
-        return f". That is so in {percent(share)} of draws"
+        return Dominance(share_of_draws=share)
     differing = 0
     undecided = []
     for column in columns:
@@ -281,8 +173,8 @@ def _certainty(
         if estimate.difference and not _differ_clearly(column, winner, label):
             undecided.append(column.metric)
     if not undecided:
-        return ""
-    return f", but the runs leave {undecided[0]} open" if len(undecided) < differing else None
+        return Dominance()
+    return Dominance(open_metric=undecided[0]) if len(undecided) < differing else None
 
 
 def _ends_differ(options: Sequence[Option], columns: Sequence[Column]) -> bool:

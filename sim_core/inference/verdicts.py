@@ -4,7 +4,7 @@ A difference is compared with two limits. It is a finding if its adjusted p-valu
 is `no difference shown` only if its whole interval lies within the `SmallestEffect`. Everything in
 between is `too few replicates`, because a large p-value does not show that two points are the same.
 
-`judging.py` can still withdraw the verdict, and has examples. `comparison.py` puts it into words.
+`judging.py` can still withdraw the verdict, and has examples.
 """
 
 from __future__ import annotations

@@ -51,9 +51,7 @@ def with_interval(
     if value is None or low is None or high is None:
         return "-" if value is None else signed(value, None)
     shorter, longer = sorted([value - low, high - value])
-    limits = [0.0, smallest, -smallest] if smallest else [0.0]
-    crosses = any((low <= limit <= high) != (abs(limit - value) <= longer) for limit in limits)
-    if longer <= (1 + NEARLY_SYMMETRIC) * shorter and not crosses:
+    if not is_lopsided(value, low, high, smallest):
         return signed(value, longer)
     if shorter < SMALLEST_PLAIN or max(-low, high) >= LARGEST_PLAIN:
         return f"{value:+.4g} [{low:.4g}, {high:.4g}]"
@@ -61,6 +59,18 @@ def with_interval(
     # An end that is close to 0 keeps a digit, which shows on which side it lies.
     ends = (f"{end:.{max(digits, digits_of(abs(end)) - 1)}f}" for end in (low, high))
     return f"{value:+.{digits}f} [{', '.join(ends)}]"
+
+
+def is_lopsided(
+    value: float | None, low: float | None, high: float | None, smallest: float | None = None
+) -> bool:
+    """Return whether `with_interval` gives both ends of an interval, because ± would mislead."""
+    if value is None or low is None or high is None:
+        return False
+    shorter, longer = sorted([value - low, high - value])
+    limits = [0.0, smallest, -smallest] if smallest else [0.0]
+    crosses = any((low <= limit <= high) != (abs(limit - value) <= longer) for limit in limits)
+    return crosses or not longer <= (1 + NEARLY_SYMMETRIC) * shorter
 
 
 def with_range(mean: float, low: float, high: float, margin: float | None = None) -> str:

@@ -9,9 +9,9 @@ from pathlib import Path
 
 from pydantic import BaseModel, Field
 
+from quorumlab.sim_core.answers.of_changes import NO_DIRECTION, NOT_RULED_OUT
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.inference.changes.references import Held
-from quorumlab.sim_core.inference.changes.regression import NO_DIRECTION, NOT_RULED_OUT
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.formatting import some

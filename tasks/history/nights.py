@@ -21,8 +21,9 @@ from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Any
 
+from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.names import Names
-from quorumlab.sim_core.answers.of_changes import in_brief
+from quorumlab.sim_core.answers.of_changes import in_brief, notes_on, on_losses
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.changes.references import (
@@ -164,7 +165,7 @@ def _verdict_fields(
             | {"replicates_needed": last.replicates_needed, "notes": (*advice, *warnings)}
         )
     regression = changes.regression
-    worse = changes.regression.worse
+    worse = on_losses(changes.regression)
     comparisons = *regression.overall, *regression.comparisons
     ranked = sorted(comparisons, key=lambda comparison: not comparison.is_finding)
     still_held = tuple(held_after(regression, last.name, held, question.alpha))
@@ -177,14 +178,14 @@ def _verdict_fields(
         *deletion_notes,
         *warnings,
         *changes.of_units,
-        *regression.notes,
+        *notes_on(regression),
     ]
     fields |= _as_compared(ledger, changes, config, last.name)
     words = Names.of(after)
     notes = [*map(words.in_text, notes), *fields.pop("notes")]
     return fields | {
         "status": Status.WORSE
-        if worse
+        if regression.has_worsened
         else Status.CHANGED
         if regression.changed
         else Status.PASSED,
@@ -195,9 +196,7 @@ def _verdict_fields(
         ),
         "changes": () if is_repeat else _causes(changes, after),
         "worse": tuple(worse),
-        "others": tuple(
-            comparison.sentence for comparison in ranked if comparison.sentence not in worse
-        ),
+        "others": tuple(sentence for sentence in map(sentence_of, ranked) if sentence not in worse),
         "undecided": names,
         "replicates_needed": n_needed,
         "held": still_held,
@@ -213,7 +212,7 @@ def _as_compared(
     findings = changes.findings
     words = Names.titled(changes.after)
     answer = findings.answer.texts
-    worse = changes.regression.worse
+    worse = on_losses(changes.regression)
     # A result can also be worse without a test, for example if it has no value any more.
     if worse and all(s.verdict != Verdict.WORSE for s in findings.answer.statements[:1]):
         answer = list(dict.fromkeys([words.in_text(worse[0]), *answer]))

@@ -8,6 +8,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorumlab.sim_core.answers.comparisons.tables import saved_of
+from quorumlab.sim_core.answers.comparisons.verdicts import amount_of, sentence_of
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
@@ -138,13 +140,13 @@ def _tables(findings: Findings, records: Sequence[RunRecord]) -> Iterator[str]:
     names = Names.titled(records)
     tables = [with_factor_columns(table, names) for table in findings.overview(names)]
     comparison = findings.comparison
-    if comparison is not None and comparison.comparisons and not comparison.is_sweep:
+    if comparison is not None and comparison.verdicts.comparisons and not comparison.is_sweep:
         rows = verdict_rows(comparison)
         heads = ["point", *(head for head in rows[0] if head not in ("point", *TOO_WIDE))]
         cells = [
             Row(row["point"], [row[head] for head in heads[1:]], point=row["point"]) for row in rows
         ]
-        title = f"Points compared with {names.words(comparison.baseline)}"
+        title = f"Points compared with {names.words(comparison.verdicts.baseline)}"
         tables.append(with_factor_columns(ReportTable(title, heads, cells), names))
     for table in tables:
         shown = table.turned() if table.columns_are and len(table.rows) <= MAX_COLUMNS else table
@@ -195,8 +197,8 @@ def _for_programs(findings: Findings) -> Iterator[tuple[str, str, list[dict[str,
         key = "results" if number == 1 else f"results-{number}"
         yield key, for_markdown(table.title), _as_markdown(table_rows(table))
     comparison = findings.comparison
-    if comparison is not None and comparison.comparisons:
-        title = f"points compared with {for_markdown(comparison.baseline)}"
+    if comparison is not None and comparison.verdicts.comparisons:
+        title = f"points compared with {for_markdown(comparison.verdicts.baseline)}"
         yield "verdicts", title, _as_markdown(verdict_rows(comparison))
 
 
@@ -228,20 +230,20 @@ def table_rows(table: ReportTable) -> list[dict[str, str]]:
 
 def verdict_rows(comparison: Report) -> list[dict[str, str]]:
     """Return a row per comparison, most significant first."""
-    others = [c for c in comparison.comparisons if not c.is_finding]
+    others = [c for c in comparison.verdicts.comparisons if not c.is_finding]
     return [
         {
-            "verdict": f"{c.verdict} (caution)" if c.caution else str(c.verdict),
+            "verdict": f"{c.verdict} (caution)" if c.cautions else str(c.verdict),
             "point": c.point,
             "metric": c.metric,
-            "difference": c.amount,
+            "difference": amount_of(c),
             **(
                 {"p (Holm)": "none needed" if c.is_fact else probability(c.p_adjusted)}
                 if comparison.uncertainty is None
                 else {"draws that agree": percent(c.chance or 0.0)}
             ),
-            "in words": c.sentence,
-            "variance saved": c.saved,
+            "in words": sentence_of(c),
+            "variance saved": saved_of(c),
         }
-        for c in [*comparison.findings, *others][:MAX_VERDICTS]
+        for c in [*comparison.verdicts.findings, *others][:MAX_VERDICTS]
     ]

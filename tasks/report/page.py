@@ -18,7 +18,11 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.comparisons.tables import (
     explanations,
+    family_in_words,
+    left_out_in_words,
+    pairs_in_words,
 )
+from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.failures import failures_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
@@ -120,7 +124,9 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     """
     findings = subject.findings
     report = (
-        findings.comparison if findings.comparison and findings.comparison.comparisons else None
+        findings.comparison
+        if findings.comparison and findings.comparison.verdicts.comparisons
+        else None
     )
     first_runs = list({record.label: record for record in subject.records}.values())
     points = point_results(subject.labels, first_runs)
@@ -160,8 +166,13 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         doubts=[doubt for doubt in findings.warnings if doubt.code != UNFINISHED],
         failures=failures,
         marks=MARKS,
+        sentence_of=sentence_of,
+        family_in_words=family_in_words,
+        pairs_in_words=pairs_in_words,
         max_findings=MAX_SENTENCES,
-        tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)
+        tests=Counter(
+            str(c.found.test) for c in report.verdicts.comparisons if c.found.p is not None
+        )
         if report
         else {},
         lead=lead,
@@ -199,8 +210,8 @@ def _gaps(subject: ReportData) -> list[str]:
     if (report := subject.findings.comparison) is None:
         missing = sum(origin.planned - origin.finished for origin in subject.origins)
         return [f"{missing} runs are unfinished or invalid"] if missing else []
-    gaps = [str(gap) for gap in report.left_out]
-    undefined = sum(c.n_undefined for c in report.comparisons)
+    gaps = [left_out_in_words(gap) for gap in report.verdicts.left_out]
+    undefined = sum(c.n_undefined for c in report.verdicts.comparisons)
     if undefined:
         gaps.append(f"{undefined:,} values of the compared metrics are undefined or infinite")
     rest = len(gaps) - MAX_GAPS

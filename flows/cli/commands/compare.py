@@ -11,6 +11,7 @@ from rich.console import Console
 from typer import Argument, Option
 
 from quorumlab.flows.cli.options import DEFAULT_WORKSPACE, RESULTS, WorkspaceOption
+from quorumlab.sim_core.answers.documents import comparison_rows, document_of
 from quorumlab.sim_core.errors import UserError
 
 app = typer.Typer()
@@ -188,10 +189,12 @@ def compare(
     )
 
     if json_file is not None:
-        document = json.dumps(for_json({**metadata, **report.to_json()}), indent=2, allow_nan=False)
+        document = json.dumps(
+            for_json({**metadata, **document_of(report)}), indent=2, allow_nan=False
+        )
         write_whole(json_file, document)
     if csv_file is not None:
-        write_whole(csv_file, csv_text(report.rows()))
+        write_whole(csv_file, csv_text(comparison_rows(report)))
     if (workspace.expanduser() / "versions").is_dir():
         from quorumlab.sim_core.versions.written import note_own_files
 

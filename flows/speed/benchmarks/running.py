@@ -26,6 +26,7 @@ from quorumlab.flows.speed.benchmarks.reports import (
     read_baseline,
     trend,
 )
+from quorumlab.sim_core.answers.speed import change_in_words
 from quorumlab.sim_core.inference.changes.speed import Verdict
 from quorumlab.sim_core.settings import TrackingConfig
 
@@ -109,7 +110,7 @@ def show_report(
     console.print(table)
     _show_programs([row for row in report["results"] if "driver_seconds" in row], console)
     for name, change in change_by_case.items():
-        sentence = f"{name}: {change}."
+        sentence = f"{name}: {change_in_words(change)}."
         if change.verdict == Verdict.UNDECIDED:
             sentence += " To decide, measure both with a higher --repeat."
         console.print(Text(sentence), soft_wrap=True)

@@ -124,7 +124,9 @@ def sections(
         yield "Factors", factor_charts(views, ranked, sweep) if has_factors else {}
         yield (
             OVER_STEPS,
-            over_time.with_bands() if report and report.bands else over_time.means(choose),
+            over_time.with_bands()
+            if report and report.distributions.bands
+            else over_time.means(choose),
         )
 
     changes = change_steps(finished)
@@ -137,7 +139,7 @@ def sections(
 
 def _compared(report: Report) -> list[str]:
     """Return the compared metrics, the clearest first."""
-    comparisons = [*report.findings, *report.comparisons]
+    comparisons = [*report.verdicts.findings, *report.verdicts.comparisons]
     return list(dict.fromkeys(comparison.metric for comparison in comparisons))
 
 
@@ -169,12 +171,16 @@ def _of_points(
         differences = {}
         for metric in compared:
             chart = effects(
-                [comparison for comparison in report.comparisons if comparison.metric == metric],
+                [
+                    comparison
+                    for comparison in report.verdicts.comparisons
+                    if comparison.metric == metric
+                ],
                 colours,
             )
             if chart is not None:
                 differences[f"effects_{metric}"] = chart
-        yield f"Differences from {report.baseline}", differences
+        yield f"Differences from {report.verdicts.baseline}", differences
 
 
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:

@@ -9,7 +9,8 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.answers.comparisons.tables import ranking_rows, short_verdict
+from quorumlab.sim_core.answers.comparisons.rankings import ranking_rows
+from quorumlab.sim_core.answers.comparisons.tables import short_verdict
 from quorumlab.sim_core.figures.charts.theme import GREY, INK, PAPER, Colours
 from quorumlab.sim_core.figures.tables.axes import drawable, full_title, metric_label
 from quorumlab.sim_core.figures.tables.source import Source

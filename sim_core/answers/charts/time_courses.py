@@ -68,15 +68,15 @@ class DefaultCourses:
     def with_bands(self) -> dict[str, Chart]:
         """Return the spread of the runs in a panel for each point, and the points' differences."""
         assert self.report is not None
-        labels = list(self.report.bands[0].percentiles)
+        labels = list(self.report.distributions.bands[0].percentiles)
         layout = Layout(tuple(labels), (Factor(POINT, tuple(labels)),), True, True)
-        names = [bands.metric for bands in self.report.bands]
+        names = [bands.metric for bands in self.report.distributions.bands]
         source = replace(self.source, has_bands=True)
         tables = courses_of(source, arrange(layout, None, panels=[0]), names)
         charts: dict[str, Chart] = {}
         from quorumlab.sim_core.answers.charts.uncertainty import difference_curves
 
-        for bands in self.report.bands:
+        for bands in self.report.distributions.bands:
             if bands.metric in tables:
                 table = tables[bands.metric]
                 colours = self._of_points(labels, has_legend=False) | {"dash": NO_COLOUR["dash"]}
@@ -172,8 +172,8 @@ def _clearest_points(points: Sequence[PointResult], report: Report | None) -> li
     if report is None or len(labels) <= MAX_POINTS:
         return labels[:MAX_POINTS]
     ranked = [
-        report.baseline,
-        *(comparison.point for comparison in sorted(report.comparisons, key=by_p_value)),
+        report.verdicts.baseline,
+        *(comparison.point for comparison in sorted(report.verdicts.comparisons, key=by_p_value)),
     ]
     chosen = list(dict.fromkeys(ranked))[:MAX_POINTS]
     return [label for label in labels if label in chosen]

@@ -8,6 +8,7 @@ from typing import Any
 import altair as alt
 import pandas as pd
 
+from quorumlab.sim_core.answers.further import subject_of
 from quorumlab.sim_core.figures.charts.theme import INK, Colours
 from quorumlab.sim_core.figures.colours import BLUE, ORANGE
 from quorumlab.sim_core.figures.tables.axes import metric_label
@@ -126,7 +127,7 @@ def tornado_chart(tornado: Tornado) -> alt.TopLevelMixin:
     ]
     table = pd.DataFrame(rows, columns=["factor", "end", "base", "colour", "side", "text"])
     row = alt.Y("factor:N", sort=None, title=None).axis(grid=False, ticks=False, domain=False)
-    x_encoding = alt.X("end:Q", title=tornado.subject).scale(zero=False, padding=50)
+    x_encoding = alt.X("end:Q", title=subject_of(tornado)).scale(zero=False, padding=50)
     bars = (
         alt.Chart(table)
         .mark_bar(height=ROW - 6)

@@ -6,20 +6,21 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from statistics import median
 
+from quorumlab.sim_core.answers.comparisons.verdicts import amount_of
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import EXACT
-from quorumlab.sim_core.inference.findings import Report
-from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.findings import Report, Verdicts
+from quorumlab.sim_core.inference.pairing import LeftOut
 from quorumlab.sim_core.inference.uncertainty.ranges import runs_for_percentile
 from quorumlab.sim_core.inference.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
+from quorumlab.sim_core.results.means.survivors import LOST
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.formatting import (
     percent,
     plain,
     rounded_p,
-    with_interval,
-    with_range,
 )
+from quorumlab.sim_core.text.messages import listed
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
@@ -40,12 +41,12 @@ class ComparisonTable:
 
 def comparison_tables(report: Report) -> list[ComparisonTable]:
     """Split a report into one table per point, or per metric if there are many points."""
-    n_points = len({comparison.point for comparison in report.comparisons})
-    n_metrics = len({comparison.metric for comparison in report.comparisons})
+    n_points = len({comparison.point for comparison in report.verdicts.comparisons})
+    n_metrics = len({comparison.metric for comparison in report.verdicts.comparisons})
     is_by_point = n_points <= max(POINTS_BY_POINT, n_metrics // 2)
     subject, first = ("point", "metric") if is_by_point else ("metric", "point")
     parts: dict[str, list[Comparison]] = {}
-    for comparison in report.comparisons:
+    for comparison in report.verdicts.comparisons:
         parts.setdefault(getattr(comparison, subject), []).append(comparison)
     return [ComparisonTable(name, first, tuple(rows)) for name, rows in parts.items()]
 
@@ -68,15 +69,21 @@ def _probability(p: float | None) -> str:
     return digits if relation == "=" else relation + digits
 
 
+def saved_of(comparison: Comparison) -> str:
+    """Return the share of the variance that pairing saved."""
+    share = comparison.found.variance_saved
+    return "-" if share is None else f"{100 * share:z.0f} %"
+
+
 FIGURES: dict[str, Callable[[Comparison], str]] = {
     "baseline": lambda comparison: plain(comparison.found.baseline_mean),
     "mean": lambda comparison: plain(comparison.found.mean),
-    "difference": lambda comparison: comparison.amount,
+    "difference": amount_of,
     "d": lambda comparison: (
         "-" if comparison.found.effect_size is None else f"{comparison.found.effect_size:+.2f}"
     ),
     "p": lambda comparison: _probability(None if comparison.is_fact else comparison.p_adjusted),
-    "saved": lambda comparison: comparison.saved,
+    "saved": saved_of,
 }
 """Cell formatters by column heading, from left to right."""
 
@@ -95,7 +102,11 @@ PERCENTILE_HEADS = ("metric", "point", "percentile", "value", "95 % interval")
 
 def figures_of(report: Report) -> dict[str, Callable[[Comparison], str]]:
     """Return the cell formatters of a report's tables."""
-    return OVER_DRAWS if any(comparison.spread for comparison in report.comparisons) else FIGURES
+    return (
+        OVER_DRAWS
+        if any(comparison.spread for comparison in report.verdicts.comparisons)
+        else FIGURES
+    )
 
 
 def percentile_rows(report: Report) -> list[tuple[str, ...]]:
@@ -106,11 +117,11 @@ def percentile_rows(report: Report) -> list[tuple[str, ...]]:
             estimate.point,
             "median" if estimate.percentile == 50 else f"{estimate.percentile:g}",
             plain(estimate.value),
-            f"needs {runs_for_percentile(estimate.percentile, report.alpha):,} runs"
+            f"needs {runs_for_percentile(estimate.percentile, report.question.alpha):,} runs"
             if estimate.ci_low is None or estimate.ci_high is None
             else f"{plain(estimate.ci_low)} to {plain(estimate.ci_high)}",
         )
-        for estimate in report.percentiles
+        for estimate in report.distributions.percentiles
     ]
 
 
@@ -128,7 +139,7 @@ def short_verdict(comparison: Comparison) -> str:
         text = f"{verdict} in every run"
     if verdict == Verdict.NO_DIFFERENCE:
         text = f"within ±{plain(comparison.smallest_effect)}"
-    return f"{text} (caution)" if comparison.caution else text
+    return f"{text} (caution)" if comparison.cautions else text
 
 
 def inconclusive(n: int) -> str:
@@ -145,23 +156,23 @@ def inconclusive(n: int) -> str:
 
 def explanations(report: Report) -> list[str]:
     """Return the legend of the tables."""
-    if report.uncertainty is not None and report.comparisons:
+    if report.uncertainty is not None and report.verdicts.comparisons:
         return [
-            f"( ): the central {percent(1 - report.alpha)} of the draws.",
-            f"lower in, higher in: share of the draws. A verdict needs the same direction in {percent(1 - report.alpha)} of the draws that are not ties.",
+            f"( ): the central {percent(1 - report.question.alpha)} of the draws.",
+            f"lower in, higher in: share of the draws. A verdict needs the same direction in {percent(1 - report.question.alpha)} of the draws that are not ties.",
         ]
-    if not report.n_tests:
+    if not report.verdicts.n_tests:
         return []
-    min_difference = plain(report.smallest.relative * MIN_MEAN)
+    min_difference = plain(report.question.smallest.relative * MIN_MEAN)
     lines = [
-        f"± or [ ]: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
-        f"p: Holm-adjusted for {report.family}; significant below {report.alpha:g}.",
+        f"± or [ ]: {percent(1 - report.question.alpha)} confidence interval, not adjusted for multiple tests.",
+        f"p: Holm-adjusted for {family_in_words(report.verdicts)}; significant below {report.question.alpha:g}.",
         "d: effect size. saved: share of the variance that pairing removed.",
     ]
-    is_open = any(comparison.replicates_needed for comparison in report.comparisons)
+    is_open = any(comparison.replicates_needed for comparison in report.verdicts.comparisons)
     is_small = any(
         comparison.is_small and comparison.verdict != Verdict.EQUAL
-        for comparison in report.comparisons
+        for comparison in report.verdicts.comparisons
     )
     if is_open:
         lines.append("n≈: replicates needed to detect the smallest relevant difference.")
@@ -169,38 +180,49 @@ def explanations(report: Report) -> list[str]:
         lines.append("small, within: any difference is below the smallest relevant one.")
     if is_open or is_small:
         lines.append(
-            f"Smallest relevant difference: {percent(report.smallest.relative)} of the baseline's "
+            f"Smallest relevant difference: {percent(report.question.smallest.relative)} of the baseline's "
             f"mean (for shares: of its distance from 0 or 1, at least {min_difference}), unless set with --smallest-effect."
         )
     undirected = [
         comparison
-        for comparison in report.findings
+        for comparison in report.verdicts.findings
         if comparison.verdict in (Verdict.HIGHER, Verdict.LOWER)
     ]
     if undirected and (report.n_points == 2 or report.rankings):
         name = shell.quote(undirected[0].metric)
         lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
-    if any(comparison.found.test in EXACT for comparison in report.comparisons):
+    if any(comparison.found.test in EXACT for comparison in report.verdicts.comparisons):
         lines.append("Metrics that are 0 or 1 get exact tests.")
-    if report.saved and report.is_reproducible:
-        saved = median(report.saved)
+    if report.verdicts.saved and report.verdicts.is_reproducible:
+        saved = median(report.verdicts.saved)
         verb = "reduced" if saved >= 0 else "increased"
         lines.append(f"Pairing {verb} the variance by {100 * abs(saved):.0f} % (median).")
     return lines
 
 
-RANKING_HEADS = ("point", "n", "mean", "difference", "verdict")
+def family_in_words(verdicts: Verdicts) -> str:
+    """Return the numbers of tests that the p-values are adjusted for."""
+    main, minor = verdicts.family_sizes
+    tests = "1 test" if main == 1 else f"{main:,} tests"
+    return tests if main == minor else f"{tests} ({minor:,} for minor outcomes)"
 
 
-def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
-    """Return the cells of a ranking. Differences are from its first point."""
-    rows: list[tuple[str, ...]] = []
-    for standing, mean, status in zip(
-        ranking.standings, ranking.means, ranking.statuses, strict=True
-    ):
-        behind = with_interval(standing.behind, standing.low, standing.high) if rows else ""
-        if rows and standing.chance_best is not None:
-            ends = standing.low or 0.0, standing.high or 0.0
-            behind = with_range(standing.behind or 0.0, *ends, standing.margin_behind)
-        rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
-    return rows
+def pairs_in_words(report: Report) -> str:
+    """Return a phrase for the pairs that names the property that their runs are known to share."""
+    usual = "random numbers" if report.verdicts.is_reproducible else "replicate number"
+    columns = report.question.paired_by
+    return f"pairs with the same {listed(columns) if columns else usual}"
+
+
+def left_out_in_words(gap: LeftOut) -> str:
+    """Return a line on runs that are excluded from the comparison."""
+    runs = "run" if gap.n == 1 else "runs"
+    return f"{gap.point}: {gap.n} {runs} {why_left_out(gap)}"
+
+
+def why_left_out(gap: LeftOut) -> str:
+    """Return the reason why some runs are excluded from the comparison."""
+    if gap.compared_with is not None:
+        return f"without a partner, only from the comparison with {gap.compared_with}"
+    state = gap.state if gap.state in LOST else f"not finished ({gap.state})"
+    return f"{state}: {gap.error}" if gap.error else state

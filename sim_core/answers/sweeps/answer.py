@@ -1,32 +1,31 @@
-"""Choose the sentences of a sweep's answer. `sweeps/sentences.py` provides their wording.
+"""Choose the sentences of a sweep's answer. `sentences.py` provides their wording.
 
 Missing runs come first, because they limit all later statements. Then each outcome with a finding
 gets a sentence, in the order of the outcomes and not of their p-values. A model may have dozens of
 outcomes, so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`.
 The remaining outcomes are only named.
 
-`answer.py` uses this if the report is about a sweep (`Report.is_sweep`).
+`answers/answer.py` uses this if the report is about a sweep (`Report.is_sweep`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from quorumlab.sim_core.answers.comparisons.cautions import caveats_of, on_few_replicates
+from quorumlab.sim_core.answers.comparisons.rankings import of_ranking
+from quorumlab.sim_core.answers.comparisons.tradeoffs import of_tradeoff
+from quorumlab.sim_core.answers.comparisons.verdicts import AT_LAST_STEP, when
+from quorumlab.sim_core.answers.further import on_last_values
 from quorumlab.sim_core.answers.statements import (
     Answer,
+    Caveat,
+    Claim,
     Statement,
-    of_ranking,
-    of_tradeoff,
-    on_last_values,
     said_once,
     stated,
 )
 from quorumlab.sim_core.answers.sweeps import sentences
-from quorumlab.sim_core.inference.cautions import on_few_replicates
-from quorumlab.sim_core.inference.claims import (
-    Caution,
-    Claim,
-)
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.ranking import Ranking
@@ -69,10 +68,10 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
             break
         reported.append(response)
         ranking = rankings.get(response.metric)
-        when = response.column.when if is_mixed else ""
+        step = when(response.column) if is_mixed else ""
         if response.has_sentence:
             is_brief = sum(len(statement.text) for statement in statements) > ROOM_FOR_DETAILS
-            words = sentences.on_response(sweep, response, when, is_brief=is_brief)
+            words = sentences.on_response(sweep, response, step, is_brief=is_brief)
             statements.append(of_response(sweep, response, words, ranking if is_ranked else None))
         if response.groups and not (has_groups and response.shown):
             text = sentences.on_groups(sweep, response)
@@ -93,7 +92,7 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
     statements += of_tradeoff(report.tradeoff)[:1] if report.tradeoff else []
     factors = [sweep.layout.factors[axis].short_name for axis in sweep.layout.order_of_sweep]
     names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
-    step = " at the last step" if report.is_last_step and not is_mixed else ""
+    step = AT_LAST_STEP if report.outcomes.have_last_values and not is_mixed else ""
     legend = (
         BRACKETS if sweep.layout.is_grid and any(response.shown for response in reported) else ""
     )
@@ -108,7 +107,12 @@ def _read_too_late(columns: Iterable[Column]) -> list[Statement]:
         for label in column.finite:
             cautions = column.reading_cautions(label)
             if cautions:
-                return [stated(Claim(f"{column.metric} is read at the end of the run"), cautions)]
+                return [
+                    stated(
+                        Claim(f"{column.metric} is read at the end of the run"),
+                        caveats_of(cautions),
+                    )
+                ]
     return []
 
 
@@ -123,11 +127,11 @@ def of_response(
         words: The sentence without its cautions.
         ranking: If given, the sentence also names the best point of this ranking.
     """
-    cautions = [caution for effect in response.shown for caution in effect.cautions]
+    cautions = [caution for effect in response.shown for caution in caveats_of(effect.cautions)]
     cautions = list({caution.gist: caution for caution in reversed(cautions)}.values())[::-1]
     undefined = sentences.on_undefined(sweep.layout, response)
     if undefined:
-        cautions.insert(0, Caution(undefined))
+        cautions.insert(0, Caveat(undefined))
     claim = Claim(words)
     if ranking is not None:
         leader = ranking.standings[0].label
@@ -138,8 +142,8 @@ def of_response(
         elif n_more == 1:
             others = f" or {ranking.best[-1]}"
         claim = Claim(f"{claim.words}. Best: {leader}{others}", (leader,))
-        cautions += [Caution(caution.gist) for caution in ranking.cautions if not n_more]
-    return stated(claim, tuple(cautions), response.column.words)._replace(metric=response.metric)
+        cautions += [Caveat(caveat.gist) for caveat in caveats_of(ranking.cautions) if not n_more]
+    return stated(claim, cautions, response.column.words)._replace(metric=response.metric)
 
 
 def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:

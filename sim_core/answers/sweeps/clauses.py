@@ -6,6 +6,7 @@ An example is `rises with dose only where treated is true (60 to 100)`.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 import numpy as np
 
@@ -19,7 +20,7 @@ from quorumlab.sim_core.inference.sweeps.curve_claims import (
 )
 from quorumlab.sim_core.inference.sweeps.effect import FactorEffect, Response
 from quorumlab.sim_core.inference.sweeps.layout import Layout
-from quorumlab.sim_core.inference.sweeps.ranges import value_in_words
+from quorumlab.sim_core.inference.sweeps.ranges import Range
 from quorumlab.sim_core.inference.sweeps.shapes import (
     MONOTONE_SHAPES,
     TURNS,
@@ -186,6 +187,13 @@ def condition_in_words(layout: Layout, condition: Condition) -> str:
     if len(others) >= MAX_LISTED and len(excluded) <= len(others):
         return f"{factor.short_name} is not {' or '.join(excluded)}"
     return f"{factor.short_name} is {', '.join(others)} or {last}"
+
+
+def value_in_words(factor: Factor, value: Any) -> str:
+    """Return a value of a factor, or a `Range` of its values."""
+    if isinstance(value, Range):
+        return f"{factor.text(value.low)} to {factor.text(value.high)}"
+    return factor.text(value)
 
 
 def _stretch(factor: Factor, stretch: Stretch) -> str:

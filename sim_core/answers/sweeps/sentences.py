@@ -1,4 +1,4 @@
-"""Put the findings of a sweep into words. `slices.py` decides which claims are supported."""
+"""Put the findings of a sweep into words. `inference/sweeps` decides which claims are supported."""
 
 from __future__ import annotations
 

@@ -35,6 +35,23 @@ Numbers = dict[str, Values]
 COUNTS = ("runs", "missing")
 ZERO_CONTROL = "no value where the control's mean is 0"
 UNBOUNDED = "no interval where the control's mean cannot be told from 0"
+ESTIMATORS = {
+    "mean": "mean",
+    "median": "median",
+    "sd": "standard deviation of the runs",
+    "rms": "root mean square of the runs",
+}
+ERRORBARS = {
+    "ci": "with 95 % interval",
+    "sd": "± one standard deviation of the runs",
+    "range": "with the range of the runs",
+}
+
+
+def estimate_in_words(estimate: Estimate, *, has_ends: bool = False) -> str:
+    """Return a description of the statistic that a mark shows."""
+    name = ESTIMATORS[estimate.estimator or "mean"]
+    return f"{name} {ERRORBARS[estimate.errorbar or 'ci']}" if has_ends else name
 
 
 @dataclass(frozen=True)
@@ -121,10 +138,12 @@ class Subject:
         """Return the description of the estimate that the marks show."""
         arrangement = self.arrangement
         if not self.is_pooled.any():
-            return self.estimate.in_words(has_ends=has_ends)
+            return estimate_in_words(self.estimate, has_ends=has_ends)
         words = f"mean over {arrangement.names(arrangement.averaged)}"
         if not self.estimate.is_mean:
-            words += f" of each point's {self.estimate.name.removesuffix(' of the runs')}"
+            words += (
+                f" of each point's {estimate_in_words(self.estimate).removesuffix(' of the runs')}"
+            )
         if self.estimate.errorbar not in (None, "none"):
             words += ", which has no error bar"
         return words

@@ -22,6 +22,7 @@ from quorumlab.sim_core.figures.tables.marks import (
     Numbers,
     Subject,
     as_shares,
+    estimate_in_words,
     runs_per_point,
     theory_once,
 )
@@ -171,7 +172,9 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
     if kind == "scatter":
         rows = _dots(subject, display)
         dot_meaning = (
-            "points" if subject.estimate.is_mean else f"each point's {subject.estimate.name}"
+            "points"
+            if subject.estimate.is_mean
+            else f"each point's {estimate_in_words(subject.estimate)}"
         )
         on_marks = f"dots: {dot_meaning}; line: mean"
     else:

@@ -13,7 +13,7 @@ import pandas as pd
 
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
 from quorumlab.sim_core.figures.tables.finite import on_infinity
-from quorumlab.sim_core.figures.tables.marks import Subject, runs_per_point
+from quorumlab.sim_core.figures.tables.marks import Subject, estimate_in_words, runs_per_point
 from quorumlab.sim_core.figures.tables.point_means import axis_of, cell_means, single_runs
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
 from quorumlab.sim_core.figures.tables.wording import with_asked_ends
@@ -61,7 +61,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     shows_intervals = has_room and bool(rows[["low", "x_low"]].notna().to_numpy().any())
     words = [f"a dot for each {arrangement.names(hidden)}" if hidden else "means"]
     if estimate.is_asked:
-        words = [*words[: len(hidden)], estimate.in_words(has_ends=shows_intervals)]
+        words = [*words[: len(hidden)], estimate_in_words(estimate, has_ends=shows_intervals)]
     elif shows_intervals:
         words[0] += ", with 95 % intervals"
     words.append(runs_per_point(rows["runs"].to_numpy()))

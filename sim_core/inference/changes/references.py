@@ -34,7 +34,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from pydantic import BaseModel
 
-from quorumlab.sim_core.inference.cautions import MEASURED_ONCE
+from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.changes.regression import Regression, is_worse, loss_of
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.verdicts import Verdict, needed, round_up
@@ -135,7 +135,7 @@ def _is_same(comparison: Comparison, regression: Regression) -> bool:
 def _is_exact(comparison: Comparison) -> bool:
     """Return whether the difference is the same in every run, so that it has no interval."""
     if comparison.verdict == Verdict.UNTESTED:
-        return MEASURED_ONCE not in comparison.cautions
+        return Circumstance.MEASURED_ONCE not in comparison.cautions
     return comparison.is_finding and (comparison.is_fact or comparison.found.sd == 0)
 
 

@@ -38,11 +38,8 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, Metric, directed
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
-from quorumlab.sim_core.text.messages import expect_known, listed
+from quorumlab.sim_core.text.messages import expect_known
 
-NO_DIRECTION = "Metrics that have no direction, and so are never worse"
-NOT_RULED_OUT = "Too few replicates to rule out a change"
-OTHER_UNITS = "Not compared, because their declared unit has changed"
 # The mean of all points is tested at this share of alpha, so that it adds few false findings.
 OVERALL = "the mean of all points"
 OVERALL_LEVEL = 0.2
@@ -77,18 +74,22 @@ class Regression:
     """How the results of a study have changed."""
 
     comparisons: tuple[Comparison, ...] = ()
-    lost: tuple[str, ...] = ()
-    """Sentences on metrics that had finite values before, and have none now."""
-    notes: tuple[str, ...] = ()
-    """Sentences on the points and metrics that could not be compared."""
+    lost: tuple[tuple[str, str], ...] = ()
+    """The points and metrics that had finite values before, and have none now."""
+    unmatched: tuple[str, ...] = ()
+    """The points that only one of the two experiments has."""
+    new_metrics: tuple[str, ...] = ()
+    """The asked metrics that have no earlier values."""
+    undirected: tuple[str, ...] = ()
+    """The compared metrics for which a direction still has to be declared."""
     overall: tuple[Comparison, ...] = ()
     """Changes of the mean over many points. No single point may have enough runs to show them."""
     partners: Mapping[str, str] = field(default_factory=dict)
     """The old label of each point that is in both experiments."""
     moved: frozenset[tuple[str, str]] = frozenset()
     """The points and metrics, compared or not, in which some run's value or seed has changed."""
-    other_units: Mapping[str, str] = field(default_factory=dict)
-    """A description of the change, for each metric whose declared unit has changed.
+    other_units: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    """The old and the new unit of each metric whose declared unit has changed.
 
     The metric's values may or may not have changed with the unit.
     """
@@ -107,10 +108,14 @@ class Regression:
         ].index(metric)
 
     @property
-    def worse(self) -> list[str]:
-        """Sentences on lost metrics, and on significant losses beyond the smallest effect."""
-        losses = list(filter(is_worse, self.comparisons)) or filter(is_worse, self.overall)
-        return [*(loss.sentence for loss in losses), *self.lost]
+    def losses(self) -> list[Comparison]:
+        """The significant losses beyond the smallest effect: at single points, or else overall."""
+        return [*filter(is_worse, self.comparisons)] or [*filter(is_worse, self.overall)]
+
+    @property
+    def has_worsened(self) -> bool:
+        """Whether any result is worse, or has no value any more."""
+        return bool(self.losses or self.lost)
 
     @property
     def changed(self) -> list[Comparison]:
@@ -178,9 +183,7 @@ def compare_versions(
     old_meanings = meanings_of(before)
     units = {name: (old_meanings.of(name).unit, meanings.of(name).unit) for name in known}
     other_units = {
-        name: f"{name} ({was}, now {now})"
-        for name, (was, now) in units.items()
-        if was and now and was != now
+        name: (was, now) for name, (was, now) in units.items() if was and now and was != now
     }
     question = Question(
         metrics=tuple(
@@ -208,7 +211,7 @@ def compare_versions(
     question = replace(question, metrics=tuple(metrics))
     comparisons = _compared(pairs, question)
     lost = [
-        f"{label} has no finite value of {name} any more"
+        (label, name)
         for label, (was, now, _) in pairs.items()
         for name in sorted(asked.keys() & (defined(was) - defined(now)) - {*meanings.added})
     ]
@@ -217,32 +220,17 @@ def compare_versions(
         for label, point in pairs.items()
         for name in _moved(point.was, point.now) - replaced
     )
-    gaps = {
-        "Points that only one of the two has": sorted(
-            (old.keys() - partners.values()) | (new.keys() - partners)
-        ),
-        OTHER_UNITS: list(other_units.values()),
-        "Metrics without earlier values": sorted(
-            asked.keys() - defined(before) - {*meanings.added}
-        ),
-        NO_DIRECTION: sorted(
-            {
-                comparison.metric
-                for comparison in comparisons
-                if _lacks_direction(comparison.metric, meanings, comparison.meaning)
-            }
-        ),
-        NOT_RULED_OUT: [
-            f"{comparison.metric} of {comparison.point}"
-            for comparison in comparisons
-            if comparison.verdict == Verdict.TOO_FEW
-        ],
+    undirected = {
+        comparison.metric
+        for comparison in comparisons
+        if _lacks_direction(comparison.metric, meanings, comparison.meaning)
     }
-    notes = tuple(f"{text}: {listed(names)}" for text, names in gaps.items() if names)
     return Regression(
         comparisons=comparisons,
         lost=tuple(lost),
-        notes=notes,
+        unmatched=tuple(sorted((old.keys() - partners.values()) | (new.keys() - partners))),
+        new_metrics=tuple(sorted(asked.keys() - defined(before) - {*meanings.added})),
+        undirected=tuple(sorted(undirected)),
         overall=_overall(pairs, question),
         partners=partners,
         moved=moved,

@@ -47,33 +47,6 @@ class Change:
             return Verdict.FASTER
         return Verdict.WITHIN if self.high <= 1 + self.threshold else Verdict.UNDECIDED
 
-    @property
-    def figures(self) -> str:
-        """The ratio and its interval in words."""
-        if math.isnan(self.ratio):
-            return "a time that is lost in noise"
-        is_faster = self.verdict == Verdict.FASTER
-        ratio, low, high = (
-            1 / value if is_faster else value for value in (self.ratio, self.low, self.high)
-        )
-        digits = 2 if ratio < 2 else 1 if ratio < 20 else 0
-        adjective = "fast" if is_faster else "long"
-        text = f"{ratio:,.{digits}f} times as {adjective}"
-        if math.isinf(self.high):
-            return text
-        return f"{text} ({min(low, high):,.{digits}f} to {max(low, high):,.{digits}f})"
-
-    def __str__(self) -> str:
-        share = f"{100 * self.threshold:g} %"
-        samples = "sample is" if self.n == 1 else "samples are"
-        return {
-            Verdict.FASTER: self.figures,
-            Verdict.SLOWER: f"slower: it takes {self.figures}",
-            Verdict.WITHIN: f"within the threshold of {share}: it takes {self.figures}",
-            Verdict.UNDECIDED: f"undecided: it takes {self.figures}, and {self.n} {samples} too "
-            f"few to show or rule out a slowdown of {share}",
-        }[self.verdict]
-
 
 def change_of(
     new: Sequence[float],
@@ -94,8 +67,9 @@ def change_of(
         threshold: The smallest relative slowdown that counts.
         alpha: The significance level.
 
-    >>> print(change_of([1.0, 2.1, 2.9], [3.0, 6.0, 9.0], is_paired=True))
-    3.0 times as fast (2.7 to 3.3)
+    >>> change = change_of([1.0, 2.1, 2.9], [3.0, 6.0, 9.0], is_paired=True)
+    >>> round(1 / change.ratio, 1), str(change.verdict)
+    (3.0, 'faster')
     """
     n = min(len(new), len(old))
     if min(*new, *old) <= 0:  # a difference of two noisy times

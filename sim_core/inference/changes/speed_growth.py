@@ -27,23 +27,13 @@ class Growth:
     exponent: Interval
     last: Interval
 
-    def __str__(self) -> str:
-        mean = self.exponent.mean or 0.0
-        text = f"Time grows with {self.key} to the power of {_in_words(self.exponent)}"
-        text += f": twice the size takes {2**mean:.1f} times as long."
+    @property
+    def is_bent(self) -> bool:
+        """Whether no single exponent fits all sizes."""
         low = self.last.ci_low
         high = self.last.ci_high
-        if low is not None and high is not None and not low - BENT < mean < high + BENT:
-            text += (
-                f" From {self.sizes[-2]:g} to {self.sizes[-1]:g} the power is "
-                f"{_in_words(self.last)}, so no single power fits all sizes."
-            )
-        return text
-
-
-def _in_words(exponent: Interval) -> str:
-    ends = "" if exponent.ci_low is None else f" ({exponent.ci_low:.2f} to {exponent.ci_high:.2f})"
-    return f"{exponent.mean:.2f}{ends}"
+        mean = self.exponent.mean or 0.0
+        return low is not None and high is not None and not low - BENT < mean < high + BENT
 
 
 def growth_of(

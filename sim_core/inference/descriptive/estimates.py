@@ -30,17 +30,6 @@ from quorumlab.sim_core.results.means.intervals import CONFIDENCE, Samples
 
 FEWEST_FOR_SPREAD = 5
 """The minimum number of runs for the interval of a standard deviation."""
-ESTIMATORS = {
-    "mean": "mean",
-    "median": "median",
-    "sd": "standard deviation of the runs",
-    "rms": "root mean square of the runs",
-}
-ERRORBARS = {
-    "ci": "with 95 % interval",
-    "sd": "± one standard deviation of the runs",
-    "range": "with the range of the runs",
-}
 
 
 class Estimate(NamedTuple):
@@ -63,15 +52,6 @@ class Estimate(NamedTuple):
     def needs_runs(self) -> bool:
         """Whether individual runs are needed, because sums only give the mean and its interval."""
         return not self.is_mean or self.errorbar in ("sd", "range")
-
-    @property
-    def name(self) -> str:
-        """The estimator in words."""
-        return ESTIMATORS[self.estimator or "mean"]
-
-    def in_words(self, *, has_ends: bool) -> str:
-        """Return a description of the statistic that a mark shows."""
-        return f"{self.name} {ERRORBARS[self.errorbar or 'ci']}" if has_ends else self.name
 
     def of(self, runs: Values) -> dict[str, Values]:
         """Return `value`, `low` and `high` for each column of `[n_runs, n_samples]`, ignoring NaN.

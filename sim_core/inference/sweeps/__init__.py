@@ -35,8 +35,8 @@ The order of events
    `shapes` whether a curve rises or peaks, `thresholds` where the curve changes, and `curve_checks`
    whether each slice agrees. The claims are value objects (`curve_claims`), and `joining` states
    the block in which each claim holds.
-5. `clauses` puts the claims into words, and `sentences` joins the clauses. `../sweep_answer.py`
-   chooses among the sentences.
+
+`answers/sweeps` puts the claims into words.
 
 For example, `dose` has the levels 0 to 5, and helps only if `treated` is true. Step 2 finds that the
 two factors interact. Step 4 therefore looks at two slices, of which one is flat and one rises. The

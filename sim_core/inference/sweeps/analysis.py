@@ -17,7 +17,7 @@ from itertools import islice
 
 import numpy as np
 
-from quorumlab.sim_core.inference.claims import Caution
+from quorumlab.sim_core.inference.caution_kinds import Confounded
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import EQUAL_OUTCOMES, holm_with_priority
 from quorumlab.sim_core.inference.pairing import mean_of
@@ -36,7 +36,6 @@ from quorumlab.sim_core.inference.verdicts import SmallestEffect
 from quorumlab.sim_core.results.events import is_constant
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.outcomes import Statistic
-from quorumlab.sim_core.text.formatting import some
 
 MAX_REGRESSIONS = 10
 
@@ -143,8 +142,7 @@ def _without_idle_groups(response: Response) -> Response:
 def _with_companions(layout: Layout, effect: FactorEffect) -> FactorEffect:
     if not layout.companions or not effect.is_shown:
         return effect
-    names = some(list(map(layout.short_name, layout.companions)))
-    caution = Caution(f"the points also differ in {names}", ", which may be the cause")
+    caution = Confounded(tuple(map(layout.short_name, layout.companions)))
     return replace(effect, cautions=(caution, *effect.cautions))
 
 

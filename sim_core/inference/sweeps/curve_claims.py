@@ -1,6 +1,6 @@
 """The claims that a sentence about a grid is built from.
 
-`slices.py` makes the claims, and `clauses.py` puts them into words. Claims are value objects, so a
+`slices.py` makes the claims, and `answers/sweeps/clauses.py` words them. They are values, so a
 test can check each claim against the formula of a surface. For example, "rises with dose only where
 treated is true" is a `CurveClaim` with the shape `RISES`, one `Condition` and `is_only_there`.
 """

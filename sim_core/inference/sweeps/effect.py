@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.claims import Cautions, worded
+from quorumlab.sim_core.inference.caution_kinds import Cautions
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.shapes import Shape
@@ -41,7 +41,6 @@ PRECEDENCE = 1.5
 SUMMARIES = (".mean", ".min", ".max", ".std", ".count")
 """Entries that describe one thing in different ways, and are not meant to be compared."""
 OUTCOMES = "outcomes"
-FIELDS = ("metric", "factors", "shape", "share", "p", "p_holm", "between", "caution")
 
 
 class Mean(NamedTuple):
@@ -91,15 +90,6 @@ class FactorEffect:
             return None
         low, high = self.jump
         return None if any(low < mean.level < high for mean in self.means) else [low, high]
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the `FIELDS` as JSON-compatible values."""
-        names = list(self.factors)
-        caution = worded(self.cautions) or None
-        figures = self.share, self.p, self.p_holm, self.between
-        return dict(
-            zip(FIELDS, (self.metric, names, str(self.shape), *figures, caution), strict=True)
-        )
 
 
 class TwoGroups(NamedTuple):

@@ -32,7 +32,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.claims import Cautions
+from quorumlab.sim_core.inference.caution_kinds import Cautions
 from quorumlab.sim_core.inference.column import RUNS_FOR_A_FACT, Column
 from quorumlab.sim_core.inference.sweeps.contrasts import Term
 from quorumlab.sim_core.inference.sweeps.effect import (

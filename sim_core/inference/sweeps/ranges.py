@@ -20,7 +20,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.inference.factors import Factor
 from quorumlab.sim_core.inference.sweeps.curve_checks import (
     NOTABLE,
     Kind,
@@ -47,13 +46,6 @@ class Range(NamedTuple):
 
     low: Any
     high: Any
-
-
-def value_in_words(factor: Factor, value: Any) -> str:
-    """Return a value of a factor, or a `Range` of its values."""
-    if isinstance(value, Range):
-        return f"{factor.text(value.low)} to {factor.text(value.high)}"
-    return factor.text(value)
 
 
 def is_fine(surface: Surface, axis: int) -> bool:

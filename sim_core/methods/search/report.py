@@ -7,6 +7,8 @@ from dataclasses import asdict, dataclass, replace
 from operator import attrgetter
 from typing import Any
 
+from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
+from quorumlab.sim_core.answers.documents import comparison_rows
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
@@ -153,7 +155,7 @@ def document(found: Optimisation, name: str) -> dict[str, Any]:
             label: {metric: asdict(i) for metric, i in metrics.items()}
             for label, metrics in found.fresh.items()
         },
-        "comparisons": found.comparison.rows() if found.comparison else [],
+        "comparisons": comparison_rows(found.comparison) if found.comparison else [],
         "best_so_far": best_so_far(found.trials, found.aim),
         "trials": [
             {
@@ -216,13 +218,13 @@ def _describe_best(found: Optimisation, trial: Trial, name: str) -> str:
     headline = f"{name} is the best of {n}"
     if found.comparison is None:
         return f"{headline}: {_describe_value(found, trial, metric)}."
-    (comparison,) = found.comparison.comparisons
+    (comparison,) = found.comparison.verdicts.comparisons
     replicates = _fresh_replicates(comparison.found.n)
     if comparison.is_finding or comparison.verdict in EXPLAINED:
-        return f"{headline}. On {replicates}, {comparison.sentence}."
+        return f"{headline}. On {replicates}, {sentence_of(comparison)}."
     if comparison.verdict == Verdict.TOO_FEW:
-        return f"{headline}, but {replicates} {'is' if comparison.found.n == 1 else 'are'} too few to distinguish it from the start. {comparison.sentence}."
-    return f"{headline}, but not better than the start on {replicates}: {comparison.sentence}."
+        return f"{headline}, but {replicates} {'is' if comparison.found.n == 1 else 'are'} too few to distinguish it from the start. {sentence_of(comparison)}."
+    return f"{headline}, but not better than the start on {replicates}: {sentence_of(comparison)}."
 
 
 def _fresh_replicates(n: int) -> str:

@@ -69,7 +69,7 @@ def on_search(found: Optimisation, so_far: History, config: ExperimentConfig) ->
     yield from on_replicates(so_far, config)
     yield from on_uncertain_inputs(so_far, config)
     if found.comparison is not None:
-        n = found.comparison.comparisons[0].found.n
+        n = found.comparison.verdicts.comparisons[0].found.n
         yield f"The best setting was compared with the first on {n:,} further replicates, which the search had not used."
 
 

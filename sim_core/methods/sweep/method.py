@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.answers.findings import Charts, Findings, NextStep
 from quorumlab.sim_core.answers.of_points import (
     compared,
@@ -86,9 +87,9 @@ class SweepMethod(Method):
         )
         if report is not None:
             how = on_comparison(report, has_fixed_size=config.experiment.until is None)
-            documents = {COMPARISON: {"experiments": [so_far.name], **report.to_json()}}
+            documents = {COMPARISON: {"experiments": [so_far.name], **document_of(report)}}
             found = replace(found, methods=[*found.methods, *how], documents=documents)
-        if self._is_sampled and not (report and report.comparisons):
+        if self._is_sampled and not (report and report.verdicts.comparisons):
             found = replace(
                 found, charts=partial(_over_factors, found, self._first_metrics(results))
             )
@@ -161,12 +162,18 @@ class SweepMethod(Method):
 
             return ranges_of(results, metrics)
         report = compare(results.records, results.labels, Question(metrics=tuple(metrics)))
+        columns = {name: report.outcomes.columns[name] for name in metrics}
+        means = {
+            name: report.distributions.means[name]
+            for name in metrics
+            if name in report.distributions.means
+        }
         report = replace(
             report,
-            outcomes={name: report.outcomes[name] for name in metrics},
-            means={name: report.means[name] for name in metrics if name in report.means},
+            outcomes=replace(report.outcomes, columns=columns),
+            distributions=replace(report.distributions, means=means),
         )
-        step = " at the last step" if report.is_at_last_step else ""
+        step = " at the last step" if report.outcomes.are_at_last_step else ""
         heading = f"What does the model give{step}?"
         return replace(answer_of(report), heading=heading)
 

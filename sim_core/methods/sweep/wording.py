@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from quorumlab.sim_core.answers.comparisons.tables import family_in_words
 from quorumlab.sim_core.answers.sweeps.sentences import on_response
 from quorumlab.sim_core.inference.differences import SignificanceTest
 from quorumlab.sim_core.inference.factors import Factor
@@ -121,36 +122,38 @@ def _has_t_or_f_tests(report: Report) -> bool:
     effects = report.sweep.effects if report.sweep is not None and report.is_sweep else ()
     t_tests = (SignificanceTest.PAIRED_T, SignificanceTest.WELCH)
     return any(effect.p is not None for effect in effects) or any(
-        comparison.found.test in t_tests for comparison in report.comparisons
+        comparison.found.test in t_tests for comparison in report.verdicts.comparisons
     )
 
 
 def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]:
     """Say how the points were compared."""
-    level = percent(1 - report.alpha)
-    metrics = joined(dict.fromkeys(c.metric for c in report.comparisons))
-    if report.is_last_step:
+    level = percent(1 - report.question.alpha)
+    metrics = joined(dict.fromkeys(c.metric for c in report.verdicts.comparisons))
+    if report.outcomes.have_last_values:
         yield "Outcomes were measured at the last step, unless another summary is named."
-    if chosen := [f"{c.metric} is {c.words}" for c in report.outcomes.values() if c.is_derived]:
+    if chosen := [
+        f"{c.metric} is {c.words}" for c in report.outcomes.columns.values() if c.is_derived
+    ]:
         yield f"Summaries were chosen from the courses of the series, before any comparison: {joined(chosen, '; ')}."
     if report.sweep is not None and report.is_sweep:
-        yield from _on_effects(report.sweep, report.alpha)
-    if report.uncertainty is not None and report.comparisons:
-        yield f"For {metrics}, we report the mean difference from {report.baseline}, the central {level} of the differences over the draws, and the shares of draws in which the difference was negative and positive."
-    elif report.n_tests:
+        yield from _on_effects(report.sweep, report.question.alpha)
+    if report.uncertainty is not None and report.verdicts.comparisons:
+        yield f"For {metrics}, we report the mean difference from {report.verdicts.baseline}, the central {level} of the differences over the draws, and the shares of draws in which the difference was negative and positive."
+    elif report.verdicts.n_tests:
         tests = joined(
             dict.fromkeys(
                 str(c.found.test)
-                for c in report.comparisons
+                for c in report.verdicts.comparisons
                 if c.found.p is not None and c.found.test != "equal"
             )
         )
         metrics = joined(
-            dict.fromkeys(c.metric for c in report.comparisons if c.found.p is not None)
+            dict.fromkeys(c.metric for c in report.verdicts.comparisons if c.found.p is not None)
         )
         yield Cited(
-            f"Differences from {report.baseline} in {metrics} were tested ({tests or 'paired t'} tests) at a family-wise "
-            f"level of {report.alpha:g}, with Holm's correction over {report.family} (Holm 1979). "
+            f"Differences from {report.verdicts.baseline} in {metrics} were tested ({tests or 'paired t'} tests) at a family-wise "
+            f"level of {report.question.alpha:g}, with Holm's correction over {family_in_words(report.verdicts)} (Holm 1979). "
             f"Intervals are at {level}, without correction.",
             "Holm 1979",
         )
@@ -164,7 +167,7 @@ def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]
             "In t and F tests, a difference counted only if it also held after a correction for skewness (Hall 1992).",
             "Hall 1992",
         )
-    if partial := dict.fromkeys(c.metric for c in report.comparisons if c.n_undefined):
+    if partial := dict.fromkeys(c.metric for c in report.verdicts.comparisons if c.n_undefined):
         whose = "its" if len(partial) == 1 else "their"
         yield f"Runs without a finite value of {joined(partial)} were left out of {whose} comparisons."
     if report.uncertainty is not None and report.uncertainty.influences:

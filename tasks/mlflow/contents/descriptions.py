@@ -84,6 +84,6 @@ def describe_experiment(outcome: Outcome, pages: Mapping[str, str] | None = None
         first_error(outcome.results.records),
     ]
     if comparison is not None:
-        adjusted = ", adjusted after Holm" if comparison.n_tests else ""
+        adjusted = ", adjusted after Holm" if comparison.verdicts.n_tests else ""
         parts.append(f"All comparisons{adjusted}: `comparison.json`")
     return _within_limit("\n\n".join(filter(None, parts)))

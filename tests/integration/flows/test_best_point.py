@@ -7,6 +7,7 @@ from collections import Counter
 import pytest
 
 from quorumlab.flows.python.load_results import load
+from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.tasks.execution.rounds import next_round
 from quorumlab.tasks.mlflow.contents.descriptions import describe_experiment
@@ -50,7 +51,7 @@ def test_replicates_go_to_the_points_that_can_win_also_after_an_interruption(tmp
 
 def test_selection_says_when_it_ends_undecided_and_can_go_on(tmp_path):
     outcome = run_inline(tmp_path, *POINTS, UNTIL.replace("1}", "1, maximum: 12}"))
-    assert "undecided at the maximum of 12" in outcome.comparison.rankings[0].sentence
+    assert "undecided at the maximum of 12" in ranking_sentence(outcome.comparison.rankings[0])
     assert run_inline(tmp_path, *POINTS, UNTIL).comparison.best == {"wait": ["x3"]}
 
 

@@ -50,7 +50,7 @@ def test_five_voters_save_messages_and_block_innocent_traffic(
     findings: Any, metric: str, verdict: Verdict
 ) -> None:
     report = compare(findings.records, findings.labels, Question(metrics=(metric,)))
-    (found,) = report.comparisons
+    (found,) = report.verdicts.comparisons
     assert (found.baseline, found.found.n, found.verdict) == ("fifty-vote", 20, verdict)
 
 

@@ -114,7 +114,7 @@ def false_share(case, n, trials=400):
         shared = rng.random(n)
         point, base = (draw(rng, shared) for draw in (EQUAL | UNEQUAL)[case])
         runs = records("a", x=base) + records("b", seed=2 if "unpaired" in case else 1, x=point)
-        (c,) = compare(runs, "ab", Question()).comparisons
+        (c,) = compare(runs, "ab", Question()).verdicts.comparisons
         is_same = c.verdict in (Verdict.EQUAL, Verdict.NO_DIFFERENCE)
         n_false += c.is_finding if case in EQUAL else is_same
     return n_false / trials

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorumlab.sim_core.answers.of_changes import on_losses
 from quorumlab.sim_core.inference.changes.references import (
     Held,
     held_after,
@@ -45,11 +46,11 @@ def judged(nights: Sequence[Sequence[RunRecord]], question: Question) -> Iterato
             own = [run for run in nights[int(each.night)] if run.label == each.point_there]
             older.setdefault(each.point, {})[each.metric] = Older(each.night, own)
         found = compare_versions(nights[last], runs, question, older=older)
-        if not found.worse:
+        if not found.has_worsened:
             last, held = number, list(held_after(found, str(last), held, question.alpha))
         unknown = undecided(found)
         yield Judged(
-            found.worse,
+            on_losses(found),
             [f"{c.metric} of {c.point}" for c in unknown],
             replicates_to_know(unknown, question.alpha),
             {f"{each.metric} of {each.point}": each.night for each in held},

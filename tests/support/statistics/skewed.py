@@ -93,7 +93,9 @@ def runs_of_case(case, rng, points, n, *, is_paired):
 
 
 def has_verdict(runs):
-    return bool(report_of(runs, metrics=("y",), with_verdicts=True, with_effects=False).findings)
+    return bool(
+        report_of(runs, metrics=("y",), with_verdicts=True, with_effects=False).verdicts.findings
+    )
 
 
 def has_effect(runs):

@@ -36,7 +36,7 @@ def test_walks_are_run_validated_compared_and_drawn(tmp_path: Path) -> None:
     )  # fmt: skip
     assert outcome.state == "finished"
     assert outcome.comparison is not None
-    (difference,) = outcome.comparison.comparisons
+    (difference,) = outcome.comparison.verdicts.comparisons
     assert (difference.metric, difference.verdict.name) == ("position", "BETTER")
     folder = tmp_path / "experiments" / "walks"
     assert (folder / "plots" / "curve_position.png").is_file()

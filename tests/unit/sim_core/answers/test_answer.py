@@ -12,7 +12,9 @@ from rich.console import Console
 
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.answers.comparisons.tables import ranking_rows
+from quorumlab.sim_core.answers.comparisons.rankings import ranking_rows, ranking_sentence
+from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
+from quorumlab.sim_core.answers.documents import comparison_rows
 from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
@@ -75,24 +77,24 @@ def test_no_two_statements_contradict_each_other_or_the_stored_runs(first):
         report = compare(runs, labels, question)
         texts, means = answer_of(report).texts, {x: np.nanmean(row) for x, row in stored.items()}
         assert len(set(texts)) == len(texts), seed
-        verdicts = {c.point: c for c in report.comparisons if c.metric == "x"}
+        verdicts = {c.point: c for c in report.verdicts.comparisons if c.metric == "x"}
         for point, c in verdicts.items():
-            gap = means[point] - means[report.baseline]
+            gap = means[point] - means[report.verdicts.baseline]
             if c.is_finding and (gap < 0) != (c.verdict == "better"):
-                assert "the order is reversed" in c.sentence, seed
-            if c.is_finding and "pairs" not in c.sentence:
+                assert "the order is reversed" in sentence_of(c), seed
+            if c.is_finding and "pairs" not in sentence_of(c):
                 assert c.found.mean == pytest.approx(means[point]), seed
-            if "in every run" in c.sentence:
+            if "in every run" in sentence_of(c):
                 assert np.nanmin(stored[point]) == np.nanmax(stored[point]), seed
         for ranking in report.rankings:
-            expect_consistent(ranking, verdicts, report.baseline, means, seed)
+            expect_consistent(ranking, verdicts, report.verdicts.baseline, means, seed)
             assert not (
                 len(ranking.best) < len(labels) and "no significant difference" in str(texts)
             ), seed
 
 
 def expect_consistent(ranking, verdicts, baseline, means, seed):
-    leader, sentence = ranking.best[0], ranking.sentence
+    leader, sentence = ranking.best[0], ranking_sentence(ranking)
     if re.search(r"the lowest mean x \([^)]+\)(?! among)", sentence):
         assert means[leader] == pytest.approx(min(means.values())), seed
     losers = {x for x, c in verdicts.items() if c.verdict == "worse"}
@@ -120,7 +122,7 @@ def test_every_output_has_the_same_sentences(seed, tmp_path):
         assert all(text in output.replace("\\", "") for text in answer_of(report).texts)
         assert output.count("can miss an outcome") <= 1
     assert {row["in words"] for row in verdict_rows(report)} == {
-        r["sentence"] for r in report.rows()
+        r["sentence"] for r in comparison_rows(report)
     }
 
 
@@ -136,7 +138,7 @@ def test_point_that_a_selection_dropped_too_early_leads_again():
     first = answer_of(report).texts[0]
     assert first.startswith("plan-0 has the lowest mean cost")
     assert "the selection dropped plan-0 after 10 replicates" in first
-    assert "better" not in {c.verdict for c in report.comparisons}
+    assert "better" not in {c.verdict for c in report.verdicts.comparisons}
 
 
 def policies(n, **details):
@@ -154,7 +156,7 @@ def policies(n, **details):
 def test_constant_is_a_fact_if_the_runs_differ_in_other_metrics(n):
     report = compare(*policies(n), Question(metrics=("cost:lower", "cases")))
     assert report.best == {"cost": ["none"]}
-    row = report.rows()[2]
+    row = comparison_rows(report)[2]
     assert (row["verdict"], row["p"], row["caution"]) == ("worse", None, None)
     assert "11,445 more in every run" in row["sentence"]
 
@@ -179,7 +181,7 @@ def test_copies_are_facts_only_for_a_model_without_randomness(n, details, questi
 
 def test_timing_does_not_make_copies_a_fact():
     report = compare(*policies(5, reproducible=False), Question(metrics=("cost:lower",)))
-    assert report.rows()[1]["verdict"] == "not tested"
+    assert comparison_rows(report)[1]["verdict"] == "not tested"
 
 
 @pytest.mark.parametrize("value", [0.0, 1.0])
@@ -216,7 +218,7 @@ def test_caution_is_given_once():
     ]
     report = compare(runs, "abc", Question(metrics=("wall_seconds",)))
     first, *later = answer_of(report).texts
-    assert all("longer experiment" in row["caution"] for row in report.rows())
+    assert all("longer experiment" in row["caution"] for row in comparison_rows(report))
     assert "longer experiment" in first
     assert len(later) == 2
     assert all("caution" in text and "longer experiment" not in text for text in later)

@@ -8,7 +8,8 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.answers.answer import answer_of
-from quorumlab.sim_core.answers.comparisons.tables import explanations
+from quorumlab.sim_core.answers.comparisons.tables import explanations, pairs_in_words
+from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.inference.differences import difference_of
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
@@ -26,7 +27,7 @@ def report_of(runs):
 
 
 def compared(base, point):
-    return report_of(records("a", x=base) + records("b", x=point)).comparisons[0]
+    return report_of(records("a", x=base) + records("b", x=point)).verdicts.comparisons[0]
 
 
 @pytest.mark.parametrize(
@@ -46,7 +47,7 @@ def test_missing_runs_are_named_and_withhold_a_verdict_that_they_could_turn(
 ):
     found = compared(base, [*[lost] * n, *point[n:]])
     assert found.verdict == verdict
-    assert f"{n} of 20 runs of b" in found.sentence
+    assert f"{n} of 20 runs of b" in sentence_of(found)
 
 
 @pytest.mark.parametrize(
@@ -55,7 +56,7 @@ def test_missing_runs_are_named_and_withhold_a_verdict_that_they_could_turn(
 def test_failed_runs_are_missing_but_future_ones_are_not(state, verdict):
     runs = records("a", x=SLOW) + records("b", x=FAST)
     runs[-12:] = [replace(run, state=state, metrics={}) for run in runs[-12:]]
-    assert report_of(runs).comparisons[0].verdict == verdict
+    assert report_of(runs).verdicts.comparisons[0].verdict == verdict
 
 
 def test_events_get_the_exact_figures_of_scipy():
@@ -86,9 +87,9 @@ def test_identical_replicates_get_no_p_value(other):
 
 def test_pairs_of_a_model_that_does_not_repeat_itself_share_no_random_numbers():
     runs = records("a", x=SLOW) + records("b", x=FAST)
-    assert "the same random numbers" in report_of(runs).pairs
+    assert "the same random numbers" in pairs_in_words(report_of(runs))
     runs[3] = replace(runs[3], details={"reproducible": False})
-    assert "random numbers" not in report_of(runs).pairs
+    assert "random numbers" not in pairs_in_words(report_of(runs))
     assert not any("Pairing" in line for line in explanations(report_of(runs)))
 
 
@@ -96,7 +97,7 @@ def test_pairs_of_a_model_that_does_not_repeat_itself_share_no_random_numbers():
 def test_size_of_the_values_does_not_change_the_test(size):
     found = compared(SLOW * size, FAST * size)
     assert found.found.p == pytest.approx(stats.ttest_rel(FAST, SLOW).pvalue, abs=0, rel=1e-6)
-    assert len(found.sentence) < 100
+    assert len(sentence_of(found)) < 100
 
 
 def test_stopping_rule_covers_a_rare_event():

@@ -9,6 +9,8 @@ from typing import Any
 import numpy as np
 import pytest
 
+from quorumlab.sim_core.answers.comparisons.tables import why_left_out
+from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.built_in.engine.metrics import summarise
@@ -36,7 +38,7 @@ def report_of(*points: list[RunRecord], **question: Any) -> Report:
 def compared(values: Any, others: Any, metric: str = "f1") -> Comparison:
     """Return the comparison of one metric between two points."""
     points = records("a", **{metric: values}), records("b", **{metric: others})
-    (comparison,) = report_of(*points, metrics=(metric,)).comparisons
+    (comparison,) = report_of(*points, metrics=(metric,)).verdicts.comparisons
     return comparison
 
 
@@ -93,20 +95,20 @@ def test_p_values_are_adjusted_for_all_points_and_metrics() -> None:
         for i, name in enumerate("abc")
     ]
     report = report_of(*points)
-    assert report.n_tests == 4
-    assert [(c.point, c.metric) for c in report.comparisons] == [
+    assert report.verdicts.n_tests == 4
+    assert [(c.point, c.metric) for c in report.verdicts.comparisons] == [
         (point, metric) for point in "bc" for metric in ("f1", "recall")
     ]
-    smallest = min(report.comparisons, key=lambda c: c.found.p)
+    smallest = min(report.verdicts.comparisons, key=lambda c: c.found.p)
     assert smallest.p_adjusted == pytest.approx(4 * smallest.found.p)
 
 
 def test_pairs_are_replicates_of_the_same_number_and_seed() -> None:
     a, b = records("a", f1=BASE), records("b", f1=BASE + 0.001 * NOISE)
-    (found,) = report_of(a, b).comparisons
+    (found,) = report_of(a, b).verdicts.comparisons
     assert found.found.is_paired
-    assert report_of(a, b[::-1]).comparisons == (found,)
-    (other,) = report_of(a, records("b", seed=2, f1=BASE + 0.001 * NOISE)).comparisons
+    assert report_of(a, b[::-1]).verdicts.comparisons == (found,)
+    (other,) = report_of(a, records("b", seed=2, f1=BASE + 0.001 * NOISE)).verdicts.comparisons
     assert (other.found.is_paired, other.found.n, other.found.n_baseline) == (False, 20, 20)
 
 
@@ -116,10 +118,10 @@ def test_runs_without_a_result_or_a_partner_are_left_out() -> None:
     b[1] = record("b", 1, {"f1": 0.0}, state="quarantined", error="one vote too many")
     b[2] = record("b", 2, {}, state="planned")
     report = report_of(a, b, metrics=("f1",))
-    assert report.comparisons[0].found.n == 3
-    assert [gap.point for gap in report.left_out] == list("abbba")
-    assert [gap.n for gap in report.left_out] == [1, 1, 1, 1, 2]
-    assert report.left_out[0].reason == "failed: out of time"
+    assert report.verdicts.comparisons[0].found.n == 3
+    assert [gap.point for gap in report.verdicts.left_out] == list("abbba")
+    assert [gap.n for gap in report.verdicts.left_out] == [1, 1, 1, 1, 2]
+    assert why_left_out(report.verdicts.left_out[0]) == "failed: out of time"
 
 
 def test_undefined_values_are_left_out_pair_by_pair() -> None:
@@ -143,12 +145,12 @@ def test_unknown_names_are_refused_with_similar_ones() -> None:
 def test_by_default_main_metrics_are_compared_with_the_first_point() -> None:
     values = dict.fromkeys((*MAIN, "wall_seconds"), BASE)
     report = report_of(records("a", **values), records("b", **values))
-    assert report.baseline == "a"
-    assert [c.metric for c in report.comparisons] == MAIN
+    assert report.verdicts.baseline == "a"
+    assert [c.metric for c in report.verdicts.comparisons] == MAIN
 
 
 def test_report_is_json_with_a_flat_row_per_comparison() -> None:
     report = report_of(records("a", f1=BASE), records("b", f1=BASE + NOISE), metrics=("f1",))
-    (row,) = json.loads(json.dumps(report.to_json(), allow_nan=False))["comparisons"]
-    assert (row["test"], row["p"]) == ("paired t", report.comparisons[0].found.p)
+    (row,) = json.loads(json.dumps(document_of(report), allow_nan=False))["comparisons"]
+    assert (row["test"], row["p"]) == ("paired t", report.verdicts.comparisons[0].found.p)
     assert not any(isinstance(value, dict | list) for value in row.values())

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from tests.support.statistics.hall import both_tests
@@ -52,14 +53,14 @@ def test_survivors_do_not_win():
         }
     )
     assert found.best == ["safe", "crash"]
-    assert "5 of 10 runs of jam have no finite value" in found.sentence
+    assert "5 of 10 runs of jam have no finite value" in ranking_sentence(found)
 
 
 @pytest.mark.parametrize(("n", "reason"), [(1, "two replicates"), (20, "identical")])
 def test_ranking_without_a_test_rules_nothing_out(n, reason):
     found = ranking_of({"a": [3.0] * n, "b": [2.0] * n, "c": [4.0] * n})
     assert found.best == ["b", "a", "c"]
-    assert reason in found.sentence
+    assert reason in ranking_sentence(found)
 
 
 def test_point_with_few_lucky_seeds_does_not_lead():
@@ -81,4 +82,4 @@ def test_many_metrics_are_summed_up_after_the_first_three():
         "some points are also ruled out by d",
         "no point is ruled out by tie",
     ]
-    assert "shares the lowest mean" in report.rankings[1].sentence
+    assert "shares the lowest mean" in ranking_sentence(report.rankings[1])

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.figures.tables.roles import with_full_names
 from quorumlab.sim_core.figures.tables.source import Source
@@ -139,7 +140,7 @@ def test_sentences_have_short_names_that_name_nothing_else(runs, names):
     answer = answer_of(report)
     assert answer.heading == f"How do the results depend on {names}?"
     assert all(f"rises with {name} " in answer.texts[0] for name in names.split(" and "))
-    assert all("." in name for each in report.to_json()["effects"] for name in each["factors"])
+    assert all("." in name for each in document_of(report)["effects"] for name in each["factors"])
 
 
 def test_slices_and_figures_take_short_names():

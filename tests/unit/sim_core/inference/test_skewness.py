@@ -7,6 +7,7 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.verdicts import amount_of
 from quorumlab.sim_core.inference.differences import difference_of
 from tests.support.statistics.hall import both_tests
 from tests.support.statistics.skewed import claims
@@ -28,7 +29,7 @@ def test_one_loss_withholds_every_claim_that_the_t_test_alone_would_make(is_pair
     values[2, 0] += 80
     assert stats.ttest_rel(values[2], values[0]).pvalue < 0.025
     report = report_on(values, is_paired=is_paired)
-    assert not report.findings
+    assert not report.verdicts.findings
     assert not report.sweep.responses[0].shown
     assert len(report.best["y"]) == 3
 
@@ -40,13 +41,13 @@ def test_verdict_its_printed_interval_and_the_effect_agree_with_both_tests(is_pa
     for shift in np.linspace(-3, 3, 40):
         values = [rng.normal(1.6 + shift, 0.5, 12), rng.lognormal(0, 1, 12)]
         report = report_on(values, is_paired=is_paired)
-        (found,) = report.comparisons
+        (found,) = report.verdicts.comparisons
         expected = both_tests(values[1], values[0], is_paired=is_paired)
         assert found.p_adjusted == pytest.approx(expected)
         assert found.is_finding == (expected < 0.05)
-        centre, *rest = map(float, re.findall(r"[-+]?[\d.]+", found.amount))
+        centre, *rest = map(float, re.findall(r"[-+]?[\d.]+", amount_of(found)))
         low, high = rest if len(rest) == 2 else (centre - rest[0], centre + rest[0])
-        assert (low * high > 0) == found.is_finding, found.amount
+        assert (low * high > 0) == found.is_finding, amount_of(found)
         verdicts.add(found.verdict)
     assert len(verdicts) == 3
 
@@ -82,8 +83,8 @@ def test_folds_get_the_test_of_nadeau_and_bengio():
     t = gaps.mean() / np.sqrt((1 / 5 + 1 / 4) * gaps.var(ddof=1))
     found = difference_of(gaps, np.zeros(5), is_paired=True, n_folds=5)
     assert found.p == pytest.approx(2 * stats.t.sf(t, 4))
-    assert report_on([np.zeros(5), gaps]).findings
-    assert not report_on([np.zeros(5), gaps], n_folds=5).findings
+    assert report_on([np.zeros(5), gaps]).verdicts.findings
+    assert not report_on([np.zeros(5), gaps], n_folds=5).verdicts.findings
 
 
 @pytest.mark.parametrize(("n", "is_told"), [(5, True), (30, False)])

@@ -8,6 +8,7 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.documents import document_of
 from tests.support.statistics.run_records import record, records
 from tests.support.statistics.sweeps import (
     WITH_EFFECT,
@@ -31,7 +32,7 @@ def noisy(mean, points, sd=0.1, **options):
 
 
 def effects(runs, **question):
-    found = report_of(runs, **question).to_json()["effects"]
+    found = document_of(report_of(runs, **question))["effects"]
     return {"".join(sorted(each["factors"])): each for each in found}
 
 

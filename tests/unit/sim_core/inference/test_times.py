@@ -7,6 +7,7 @@ import pytest
 
 from quorumlab import load
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.cautions import worded
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.means.intervals import point_intervals
@@ -45,7 +46,7 @@ def compared(runs, metric="wall_seconds", **options):
 def test_one_batch_decides_nothing(metric):
     runs = timed("a", [9.0], 10) + timed("b", [2.0], 10) + timed("c", [3.0], 10)
     report = compared(runs, metric)
-    assert [c.verdict for c in report.comparisons] == ["not tested"] * 2
+    assert [c.verdict for c in report.verdicts.comparisons] == ["not tested"] * 2
     assert report.best[metric] == ["b", "c", "a"]
     assert "share one measurement" in answer_of(report).texts[0]
     assert point_intervals(runs, "abc")[0][metric].ci_low is None
@@ -55,7 +56,7 @@ def test_one_batch_decides_nothing(metric):
 @pytest.mark.parametrize("size", [1, 5])
 def test_each_measurement_counts_once(size):
     a, b = [9.0, 9.5, 8.0], [2.0, 2.2, 2.9]
-    (found,) = compared(timed("a", a, size) + timed("b", b, size)).comparisons
+    (found,) = compared(timed("a", a, size) + timed("b", b, size)).verdicts.comparisons
     expected = both_tests(a, b, is_paired=size == 1)
     assert (found.verdict, found.found.p) == ("better", pytest.approx(expected))
 
@@ -67,12 +68,13 @@ def test_mean_is_that_of_the_runs():
 
 def test_cost_keeps_a_difference_that_its_times_cannot_explain():
     runs = timed("a", [2.0], 10) + timed("b", [3.0], 10, y=100)
-    assert compared(runs, "cost").comparisons[0].verdict == "worse"
+    assert compared(runs, "cost").verdicts.comparisons[0].verdict == "worse"
 
 
 def test_rounded_times_in_a_table_are_no_batch():
     runs = timed("a", [2.0, 3.0], 5) + timed("b", [5.0, 7.0], 5)
-    assert compared([replace(r, stored=Stored()) for r in runs]).comparisons[0].found.n == 10
+    report = compared([replace(r, stored=Stored()) for r in runs])
+    assert report.verdicts.comparisons[0].found.n == 10
 
 
 @pytest.mark.parametrize(
@@ -86,7 +88,7 @@ def test_rounded_times_in_a_table_are_no_batch():
 def test_only_points_of_other_commands_get_the_caution(usual, last, is_apart):
     points = {"a": usual, "b": usual, "c": last}
     report = compared([r for x, own in points.items() for r in timed(x, range(10), commands=own)])
-    cautions = [each.caution for each in (*report.comparisons, *report.rankings)]
+    cautions = [worded(each.cautions) for each in (*report.verdicts.comparisons, *report.rankings)]
     assert [APART in text for text in cautions] == [False, is_apart, is_apart]
 
 

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 from quorumlab.flows.python.load_results import load
+from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.inference.cautions import resource_cautions
 from quorumlab.sim_core.ledger.access import opened
@@ -42,7 +43,9 @@ def test_names_of_the_network_mean_nothing_to_another_model(tmp_path, monkeypatc
     install(monkeypatch, rising("wait", "recall", "metrics.cost", "metrics.error"))
     outcome = run_inline(tmp_path, *scripted(0, 1))
     assert verdicts(tmp_path) == dict.fromkeys(["wait", "recall", "cost", "error"], "higher")
-    assert all("traffic" not in each.sentence for each in outcome.comparison.comparisons)
+    assert all(
+        "traffic" not in sentence_of(each) for each in outcome.comparison.verdicts.comparisons
+    )
     assert set(verdicts(tmp_path, "cost:lower", "metrics.cost:lower").values()) == {"worse"}
     runs = load("e", workspace=tmp_path).runs
     assert runs["error"].isna().all()
@@ -100,8 +103,8 @@ def test_entries_without_a_table_are_refused_before_any_run(tmp_path, monkeypatc
 def test_expressions_come_from_stored_series(tmp_path, monkeypatch):
     install(monkeypatch, wave)
     report = run_inline(tmp_path, *scripted(2, 4, steps=10, replicates=1)).comparison
-    assert [each.metric for each in report.comparisons] == ["max(ill)", "argmax(ill)"]
-    peak = report.comparisons[0]
+    assert [each.metric for each in report.verdicts.comparisons] == ["max(ill)", "argmax(ill)"]
+    peak = report.verdicts.comparisons[0]
     assert (peak.metric, peak.found.mean, peak.found.baseline_mean) == ("max(ill)", 4, 2)
     expected = {
         "max(ill)": [2, 4],

@@ -7,6 +7,8 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.answers.answer import answer_of
+from quorumlab.sim_core.answers.comparisons.rankings import of_ranking, ranking_rows
+from quorumlab.sim_core.answers.documents import comparison_rows, document_of
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.uncertainty.ranges import percentile_of
@@ -38,7 +40,7 @@ def test_linear_model_gives_its_formulas():
     report = compare(
         linear(20_000), ["old", "new"], Question(metrics=("x:lower",), over_draws=True)
     )
-    (row,), found = report.rows(), report.to_json()
+    (row,), found = comparison_rows(report), document_of(report)
     assert (row["range_low"], row["range_high"]) == pytest.approx(
         stats.norm.interval(0.95, -3, 5), abs=0.25
     )
@@ -81,7 +83,7 @@ def test_several_seeds_tell_the_inputs_from_chance_and_count_as_one_draw():
 def test_chance_of_being_best_at_a_price_is_that_of_the_net_benefit():
     tradeoff = TradeOffConfig(cost="x", effect="gain", prices=(0, 3, 8))
     report = compare(linear(4_000), ["old", "new"], Question(over_draws=True, tradeoff=tradeoff))
-    found = report.to_json()["tradeoff"]
+    found = document_of(report)["tradeoff"]
     assert found["chance_best"]["new"] == pytest.approx(stats.norm.cdf([3 / 5, 0, -1]), abs=0.025)
     assert found["value_of_information"][0] == pytest.approx(loss(5), rel=0.1)
 
@@ -94,8 +96,13 @@ def test_point_that_only_ever_ties_is_never_called_the_best():
     ]
     question = Question(metrics=("x:lower",), over_draws=True)
     (ranking,) = compare(runs, ["none", "some", "all"], question).rankings
-    assert ranking.answer.endswith("the best in 80 % of draws. Several points tie in another 20 %")
-    assert ranking.statuses == ["best in 80 %, tied in 20 %", *["best in 0 %, tied in 20 %"] * 2]
+    assert of_ranking(ranking).claim.endswith(
+        "the best in 80 % of draws. Several points tie in another 20 %"
+    )
+    assert [row[-1] for row in ranking_rows(ranking)] == [
+        "best in 80 %, tied in 20 %",
+        *["best in 0 %, tied in 20 %"] * 2,
+    ]
 
 
 def test_two_directions_name_the_dominated_points():

@@ -7,6 +7,7 @@ import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.comparisons.tables import explanations
+from quorumlab.sim_core.answers.documents import comparison_rows, document_of
 from quorumlab.sim_core.inference.differences import holm_with_priority
 from quorumlab.sim_core.methods.sweep.wording import on_comparison
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
@@ -61,7 +62,7 @@ def test_runs_that_end_alike_differ_on_their_way_but_a_clock_does_not():
 
     runs = runs_with_series(adoption, POINTS)
     first, rest = said(runs)
-    assert not report_of(runs).suggestions
+    assert not report_of(runs).outcomes.suggestions
     assert first.startswith("adopted, averaged over the whole run, rises with x")
     assert rest == "the same in all runs: step = 199 at the end and adopted = 100 at the end"
 
@@ -124,10 +125,10 @@ def test_verdicts_are_about_outcomes_and_rows_about_metrics():
         .texts[0]
         .startswith("x-2 is higher in y, averaged over the last 100 steps")
     )
-    rows = report.rows()
+    rows = comparison_rows(report)
     expected = np.mean(cycle(0, 2)["y"][-100:]) - np.mean(cycle(0, 1)["y"][-100:])
     assert rows[0]["difference"] == pytest.approx(expected)
-    assert [row["metric"] for row in rows] == report.to_json()["outcomes"]
+    assert [row["metric"] for row in rows] == document_of(report)["outcomes"]
 
 
 def test_legend_and_methods_name_the_tests_that_a_p_value_is_adjusted_for():
@@ -138,13 +139,15 @@ def test_legend_and_methods_name_the_tests_that_a_p_value_is_adjusted_for():
         return {"y": y, "z": z, "copy": y}
 
     report = report_of(runs_of(model, grid(x=[0, 1, 2]), 8), with_verdicts=True)
-    smallest = min((c for c in report.comparisons if c.metric != "copy"), key=lambda c: c.found.p)
+    smallest = min(
+        (c for c in report.verdicts.comparisons if c.metric != "copy"), key=lambda c: c.found.p
+    )
     assert smallest.p_adjusted == pytest.approx(4 * smallest.found.p)  # two points, y and z
     family = "4 tests (6 for minor outcomes)"
     assert f"p: Holm-adjusted for {family}; significant below 0.05." in explanations(report)
     methods = " ".join(map(str, on_comparison(report, has_fixed_size=True)))
     assert f"correction over {family}" in methods
-    assert report.to_json()["family"] == 4
+    assert document_of(report)["family"] == 4
 
 
 def test_minor_outcome_needs_more_replicates_than_the_outcome_that_it_repeats():
@@ -153,7 +156,9 @@ def test_minor_outcome_needs_more_replicates_than_the_outcome_that_it_repeats():
     def model(k, x):
         return dict.fromkeys(("y", "copy"), 5 + noise[x, k])
 
-    main, minor = report_of(runs_of(model, grid(x=[0, 1]), 4), with_verdicts=True).comparisons
+    main, minor = report_of(
+        runs_of(model, grid(x=[0, 1]), 4), with_verdicts=True
+    ).verdicts.comparisons
     assert main.replicates_needed < minor.replicates_needed  # one test against two
 
 

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 from scipy import stats
 
+from quorumlab.sim_core.answers.speed import change_in_words, growth_in_words
 from quorumlab.sim_core.inference.changes.speed import Verdict, change_of
 from quorumlab.sim_core.inference.changes.speed_growth import growth_of
 from quorumlab.sim_core.model_interface.simulation import Progress
@@ -34,7 +35,7 @@ def test_interval_is_that_of_a_t_test_of_logarithms(is_paired):
 )
 def test_verdict_follows_the_interval_and_the_threshold(new, old, verdict, words):
     found = change_of(new, old, is_paired=False)
-    assert (found.verdict, words in str(found)) == (verdict, True)
+    assert (found.verdict, words in change_in_words(found)) == (verdict, True)
 
 
 def test_interval_of_an_exponent_covers_it_while_the_machine_changes_speed():
@@ -49,7 +50,7 @@ def test_interval_of_an_exponent_covers_it_while_the_machine_changes_speed():
 def test_fixed_cost_is_not_hidden_in_one_exponent():
     sizes = [1, 10, 100, 1000]
     found = growth_of([{"n": n} for n in sizes], [[1e3 + n**2] * 2 for n in sizes])
-    assert "From 100 to 1000 the power is 1.96" in str(found)
+    assert "From 100 to 1000 the power is 1.96" in growth_in_words(found)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,176 @@
+"""The sentence and the cells of a ranking.
+
+A sentence has a lead, such as "a has the lowest mean wait (4.2)", and an end that depends on the
+ranking's `Ending`, such as "; b could also be the best".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from quorumlab.sim_core.answers.comparisons.cautions import (
+    CIRCUMSTANCES,
+    IDENTICAL,
+    NOT_TESTED,
+    caveats_of,
+)
+from quorumlab.sim_core.answers.comparisons.verdicts import when
+from quorumlab.sim_core.answers.statements import Claim, Statement, stated
+from quorumlab.sim_core.inference.caution_kinds import Circumstance
+from quorumlab.sim_core.inference.ranking import Decision, Ending, Ranking, Standing
+from quorumlab.sim_core.inference.verdicts import Verdict
+from quorumlab.sim_core.settings.metrics.meanings import Direction
+from quorumlab.sim_core.text.formatting import (
+    apart,
+    first_few,
+    percent,
+    some,
+    with_interval,
+    with_margin,
+    with_range,
+)
+
+MAX_RIVALS = 3
+"""The number of rivals whose shares of the draws are named."""
+RANKING_HEADS = ("point", "n", "mean", "difference", "verdict")
+UNTESTED = {
+    Ending.MEASURED_ONCE: CIRCUMSTANCES[Circumstance.MEASURED_ONCE].text,
+    Ending.SINGLE_RUNS: "each point needs at least two replicates",
+    Ending.CONSTANT: IDENTICAL,
+}
+"""The reasons why a ranking has no test."""
+
+
+def ranking_sentence(ranking: Ranking) -> str:
+    """Return the sentence that names the best point, with its cautions."""
+    return of_ranking(ranking).text
+
+
+def of_ranking(ranking: Ranking) -> Statement:
+    """Return the statement that names the best point."""
+    lead = _lead(ranking)
+    end = _end(ranking)
+    claim = Claim(lead + end.text, (ranking.standings[0].label, *end.points))
+    is_clear = len(ranking.best) == 1 and not ranking.cautions
+    return stated(claim, caveats_of(ranking.cautions), lead, Verdict.BETTER if is_clear else None)
+
+
+def _lead(ranking: Ranking) -> str:
+    first, *rest = ranking.standings
+    sign = 1 if ranking.meaning.better == Direction.HIGHER else -1
+    superlative = "highest" if sign > 0 else "lowest"
+    subject = f"{ranking.metric}{when(ranking)}"
+    value = f"{_means(ranking)[0]} {ranking.meaning.unit}".rstrip()
+    ahead = [other for other in rest if sign * other.mean > sign * first.mean]
+    if any(first.n_missing or not other.n_missing for other in ahead):
+        return f"{first.label} leads in {subject} on the seeds that the points share"
+    among = " among the points with all values" if ahead else ""
+    verb = "shares" if any(other.mean == first.mean for other in rest) else "has"
+    mean = "mean of" if "(" in ranking.metric else "mean"
+    return f"{first.label} {verb} the {superlative} {mean} {subject} ({value}){among}"
+
+
+def _end(ranking: Ranking) -> Claim:
+    decision = ranking.decision
+    rivals = decision.rivals
+    match decision.ending:
+        case Ending.CERTAIN:
+            return Claim(" and is the best in this metric")
+        case Ending.CONFIDENT:
+            level = percent(1 - ranking.alpha)
+            return Claim(f" and is the best in this metric, with {level} confidence")
+        case Ending.TIED:
+            return Claim(f" with {some(rivals)}", first_few(rivals))
+        case Ending.COPIES:
+            return Claim(f", followed by {some(rivals)}", first_few(rivals), NOT_TESTED)
+        case Ending.OPEN:
+            return Claim(_could_be_best(rivals), first_few(rivals))
+        case Ending.NONE_RULED_OUT:
+            return Claim(", but no point can be ruled out as the best")
+        case Ending.MEASURED_ONCE | Ending.SINGLE_RUNS | Ending.CONSTANT:
+            return Claim(f", but nothing could be tested: {UNTESTED[decision.ending]}")
+        case Ending.SELECTION:
+            return _of_selection(decision)
+        case Ending.OVER_DRAWS:
+            return _over_draws(ranking)
+
+
+def _could_be_best(rivals: Sequence[str]) -> str:
+    return f"; {some(rivals)} could also be the best" if rivals else ""
+
+
+def _of_selection(decision: Decision) -> Claim:
+    _, rivals, race, waiting, _ = decision
+    assert race is not None
+    undecided = f"{_could_be_best(rivals)}. The selection is undecided"
+    if waiting:
+        return Claim(
+            f"{undecided}, because runs of {some(waiting)} have no result",
+            first_few(rivals) + first_few(waiting),
+        )
+    if rivals:
+        return Claim(
+            f"{undecided} at the maximum of {race.maximum:,} replicates: "
+            "raise experiment.until.maximum or experiment.until.within",
+            first_few(rivals),
+        )
+    level = percent(1 - race.alpha)
+    return Claim(f" and is the best or within {race.within:g} of it, with {level} confidence")
+
+
+def _over_draws(ranking: Ranking) -> Claim:
+    ties = ranking.decision.tied_share
+    if ties == 1:
+        return Claim(". Several points tie for the best in every draw")
+    rivals = ranking.decision.rivals[:MAX_RIVALS]
+    chances = {standing.label: standing.chance_alone for standing in ranking.standings}
+    alone = ranking.standings[0].chance_alone
+    text = " and is the best in " + ("every draw" if alone == 1 else f"{percent(alone)} of draws")
+    if rivals:
+        text += "; " + ", ".join(f"{label} in {percent(chances[label])}" for label in rivals)
+    if ties:
+        text += f". Several points tie in another {percent(ties)}"
+    return Claim(text, rivals)
+
+
+def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
+    """Return the cells of a ranking. Differences are from its first point."""
+    rows: list[tuple[str, ...]] = []
+    for standing, mean, status in zip(
+        ranking.standings, _means(ranking), _statuses(ranking), strict=True
+    ):
+        behind = with_interval(standing.behind, standing.low, standing.high) if rows else ""
+        if rows and standing.chance_best is not None:
+            ends = standing.low or 0.0, standing.high or 0.0
+            behind = with_range(standing.behind or 0.0, *ends, standing.margin_behind)
+        rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
+    return rows
+
+
+def _means(ranking: Ranking) -> list[str]:
+    texts = apart([standing.mean for standing in ranking.standings])
+    pairs = zip(ranking.standings, texts, strict=True)
+    return [with_margin(standing.mean, standing.margin) or text for standing, text in pairs]
+
+
+def _statuses(ranking: Ranking) -> list[str]:
+    """Return the status of each point, in the words of the sentence."""
+    ending = ranking.decision.ending
+    stays = "best" if len(ranking.best) == 1 else "could be best"
+    leaves = "dropped" if ending == Ending.SELECTION else "ruled out"
+    texts = [stays if standing.can_be_best else leaves for standing in ranking.standings]
+    if ending == Ending.OVER_DRAWS:
+        texts = list(map(_chances_in_words, ranking.standings))
+    if ranking.cautions:
+        texts[0] += " (caution)"
+    return [
+        f"{text}; {standing.n_missing} missing" if standing.n_missing else text
+        for text, standing in zip(texts, ranking.standings, strict=True)
+    ]
+
+
+def _chances_in_words(standing: Standing) -> str:
+    text = f"best in {percent(standing.chance_alone)}"
+    if standing.chance_tied:
+        text += f", tied in {percent(standing.chance_tied)}"
+    return text
