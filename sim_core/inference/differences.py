@@ -33,6 +33,7 @@ from quorumlab.sim_core.results.events import (
     scale_of,
     share_interval,
 )
+from quorumlab.sim_core.results.means.intervals import t_quantile
 
 
 class SignificanceTest(StrEnum):
@@ -394,7 +395,7 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
     """
     if sd == 0:
         return 2
-    from scipy.special import nctdtr, stdtrit  # each call of scipy.stats costs fifty of these
+    from scipy.special import nctdtr  # each call of scipy.stats costs fifty of these
 
     def is_enough(n: int) -> bool:
         shift = effect / sd * math.sqrt(n if is_paired else n / 2)
@@ -402,7 +403,7 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
             return True
         freedom = n - 1 if is_paired else 2 * n - 2
         # one tail: the other adds nothing at such powers, and is NaN for some n (scipy 1.17)
-        return bool(nctdtr(freedom, -shift, stdtrit(freedom, alpha / 2)) >= POWER)
+        return bool(nctdtr(freedom, -shift, -t_quantile(freedom, alpha)) >= POWER)
 
     numbers = range(2, MAX_REPLICATES + 1)
     index = bisect_left(numbers, True, key=is_enough)

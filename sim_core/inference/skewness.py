@@ -29,6 +29,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values
+from quorumlab.sim_core.results.means.intervals import t_quantile
 
 
 def cautious_t(t: float | Values, skewness: float | Values) -> Values:
@@ -36,6 +37,17 @@ def cautious_t(t: float | Values, skewness: float | Values) -> Values:
     slope = skewness * t / 3
     corrected = t * (1 + slope + slope**2 / 3) + skewness / 6
     return np.asarray(np.clip(np.sign(t) * corrected, 0, np.abs(t)))
+
+
+def p_of_t(size: Values, freedom: float | Values) -> Values:
+    """Return the two-sided p-value for the size of a t statistic.
+
+    >>> p_of_t(np.array(4.303), 2).round(3).item()
+    0.05
+    """
+    from scipy.special import stdtr
+
+    return np.asarray(2 * stdtr(freedom, -size))
 
 
 def cautious_reach(quantile: float | Values, skewness: float | Values) -> Values:
@@ -89,14 +101,10 @@ class SumOfMeans(NamedTuple):
     @property
     def p(self) -> float:
         """The two-sided p-value for a true sum of 0: the larger one of the two tests."""
-        from scipy.special import stdtr  # SciPy's t tests take twenty times as long
-
-        return 2 * float(stdtr(self.freedom, -cautious_t(self.value / self.error, self.skewness)))
+        return float(p_of_t(cautious_t(self.value / self.error, self.skewness), self.freedom))
 
     def interval(self, alpha: float) -> tuple[float, float]:
         """Return the true sums that either test accepts at the error rate `alpha`."""
-        from scipy.special import stdtrit
-
-        quantile = float(stdtrit(self.freedom, 1 - alpha / 2))
+        quantile = float(t_quantile(self.freedom, alpha))
         below, above = cautious_reach(quantile, np.array([-self.skewness, self.skewness])).tolist()
         return self.value - below * self.error, self.value + above * self.error

@@ -66,7 +66,7 @@ def ratios_of(point: Samples, control: Samples, pairs: Pairs) -> Ratios:
     """
     ratio = divided(point.mean, control.mean)
     sizes, places = np.unique(np.minimum(point.n, control.n).clip(min=2), return_inverse=True)
-    t = t_quantile(sizes)[places]
+    t = t_quantile(sizes - 1)[places]
     with np.errstate(all="ignore"):  # fewer than two runs give NaN
         # The half widths of the two intervals, in units of the control's mean.
         point_half = t * point.sd / np.sqrt(point.n) / control.mean

@@ -36,8 +36,9 @@ import numpy as np
 
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.pairing import Key
-from quorumlab.sim_core.inference.skewness import cautious_reach, cautious_t
+from quorumlab.sim_core.inference.skewness import cautious_reach, cautious_t, p_of_t
 from quorumlab.sim_core.results.events import ROUNDING, Values
+from quorumlab.sim_core.results.means.intervals import t_quantile
 
 CAUTIOUS = 0.25
 """The weight of the cautious degrees of freedom in their harmonic mean."""
@@ -141,16 +142,12 @@ class Estimates:
 
     def p_of_each(self, least_variance: float | Values = ROUNDING**2) -> Values:
         """Return the two-sided p-values of t tests that a value is 0."""
-        from scipy.special import stdtr
-
         errors = np.sqrt(np.maximum(self.variances, least_variance))
-        return np.asarray(2 * stdtr(self.own_freedom(), -self.supported / errors))
+        return p_of_t(self.supported / errors, self.own_freedom())
 
     def margins(self, alpha: float) -> Values:
         """Return the longer side of each value's confidence interval."""
-        from scipy.special import stdtrit
-
-        quantiles = np.asarray(stdtrit(self.own_freedom(), 1 - alpha / 2), dtype=np.float64)
+        quantiles = t_quantile(self.own_freedom(), alpha)
         return cautious_reach(quantiles, np.abs(self.skewness)) * np.sqrt(self.variances)
 
 

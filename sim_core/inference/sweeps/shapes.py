@@ -25,6 +25,7 @@ from enum import StrEnum
 
 import numpy as np
 
+from quorumlab.sim_core.inference.skewness import p_of_t
 from quorumlab.sim_core.inference.sweeps.estimates import Estimates, averaging
 from quorumlab.sim_core.inference.sweeps.lines import Codes
 from quorumlab.sim_core.results.events import Values
@@ -128,12 +129,10 @@ def _shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool) -> Shap
 
 def _are_shown(moves: Estimates, alpha: float) -> np.typing.NDArray[np.bool_]:
     """Test each move against its own noise, and against the more reliable noise of all moves."""
-    from scipy.special import stdtr
-
     p = moves.p_of_each()
     if not moves.is_exact:
         errors = np.sqrt(np.maximum(moves.variances, moves.variances.mean()))
-        p = np.minimum(p, 2 * stdtr(moves.joint_freedom()[1], -moves.supported / errors))
+        p = np.minimum(p, p_of_t(moves.supported / errors, moves.joint_freedom()[1]))
     return p < alpha / len(p)
 
 

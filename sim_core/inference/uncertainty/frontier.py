@@ -11,6 +11,7 @@ import numpy as np
 
 from quorumlab.sim_core.inference.uncertainty.ranges import chances_of_best
 from quorumlab.sim_core.results.events import Values, scale_of
+from quorumlab.sim_core.results.means.intervals import t_quantile
 
 N_PRICES = 101
 
@@ -97,8 +98,6 @@ def price_interval(
         alpha: The significance level.
         is_paired: Whether the runs of the two points are paired.
     """
-    from scipy.special import stdtrit
-
     samples = [after - before] if is_paired else [after, before]
     n = min(sample.shape[1] for sample in samples)
     if n < 2:
@@ -106,9 +105,7 @@ def price_interval(
     scales = np.array([[scale_of(after[row], before[row])] for row in (0, 1)])
     cost, gain = (after / scales).mean(axis=1) - (before / scales).mean(axis=1)
     errors = sum(np.cov(sample / scales) / sample.shape[1] for sample in samples)
-    (cost_term, cross_term), (_, gain_term) = (
-        np.asarray(errors) * stdtrit(n - 1, 1 - alpha / 2) ** 2
-    )
+    (cost_term, cross_term), (_, gain_term) = np.asarray(errors) * t_quantile(n - 1, alpha) ** 2
     # The prices p at which cost - p x gain could be 0 are those with a p² - 2 b p + c <= 0.
     a = gain**2 - gain_term
     b = cost * gain - cross_term

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.results.events import ROUNDING, Values, scale_of
-from quorumlab.sim_core.results.means.intervals import central_range
+from quorumlab.sim_core.results.means.intervals import central_range, t_quantile
 
 FEWEST_DRAWS = 20
 
@@ -43,15 +43,11 @@ class Percentile(NamedTuple):
 
 def margin_of(values: Values, alpha: float) -> float | None:
     """Return the half-width of the t interval of a mean; None for a single value."""
-    from scipy.special import stdtrit
-
     n = len(values)
     if n < 2:
         return None
     scale = scale_of(values)
-    return (
-        float(stdtrit(n - 1, 1 - alpha / 2) * (values / scale).std(ddof=1) / math.sqrt(n)) * scale
-    )
+    return float(t_quantile(n - 1, alpha) * (values / scale).std(ddof=1) / math.sqrt(n)) * scale
 
 
 def spread_of(values: Values, baseline: Values, alpha: float) -> Spread:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from quorumlab.sim_core.results.events import ROUNDING, Values, scale_of
+from quorumlab.sim_core.results.means.intervals import t_quantile
 
 RESAMPLES = 1_000
 MAX_RESAMPLED = 2_000
@@ -23,8 +24,6 @@ def simultaneous_band(gaps: Values, alpha: float = 0.05) -> tuple[Values, Values
     comes from the largest t statistic under random signs (Telschow and Schwartzman 2022), or from
     the bootstrap if that gives a wider band, as it does for skewed values.
     """
-    from scipy.special import stdtrit
-
     scale = scale_of(gaps)
     n = len(gaps)
     mean = (gaps / scale).mean(axis=0)
@@ -46,7 +45,7 @@ def simultaneous_band(gaps: Values, alpha: float = 0.05) -> tuple[Values, Values
     by_bootstrap = _largest_t(
         counts @ residuals / n_resampled, counts @ residuals**2 / n_resampled, n_resampled, alpha
     )
-    single, all_steps = (stdtrit(n - 1, 1 - alpha / 2 / n_tests) for n_tests in (1, varies.sum()))
+    single, all_steps = (t_quantile(n - 1, alpha / n_tests) for n_tests in (1, varies.sum()))
     factor = min(max(single, by_signs, by_bootstrap), MOST * all_steps)
     return mean * scale, factor * sd / np.sqrt(n) * scale
 

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.results.means.intervals import CONFIDENCE
+from quorumlab.sim_core.results.means.intervals import CONFIDENCE, t_quantile
 
 Floats = NDArray[np.float64]
 RESAMPLES = 1_000
@@ -155,19 +155,13 @@ def _with_seed_error(estimates: Sequence[Estimate], values: Floats) -> list[Esti
 
     All samples share the seeds, so resampling them misses the luck of those seeds.
     """
-    from scipy.special import stdtrit
-
     if (n := values.shape[-1]) < MIN_FOR_JACKKNIFE:
         return list(estimates)
     groups = np.array_split(np.arange(n), min(n, MAX_JACKKNIFE))
     parts = (_sobol_statistics(np.delete(values, group, axis=-1))[0] for group in groups)
     again = np.stack([_shares(part.mean(axis=0)) for part in parts])
     k = len(groups)
-    margins = (
-        stdtrit(max(k, ENOUGH_FOR_JACKKNIFE) - 1, (1 + CONFIDENCE) / 2)
-        * again.std(axis=0)
-        * math.sqrt(k - 1)
-    )
+    margins = t_quantile(max(k, ENOUGH_FOR_JACKKNIFE) - 1) * again.std(axis=0) * math.sqrt(k - 1)
     return [
         Estimate(e.value, None, None)
         if e.value is None or e.low is None or e.high is None or math.isnan(margin)

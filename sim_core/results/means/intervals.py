@@ -84,15 +84,23 @@ def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -
     if are_events(values) if is_binary is None else is_binary:
         ends = share_interval(int(finite.sum()), finite.size, 1 - CONFIDENCE)
         return Interval(int(finite.size), mean, *ends, sd)
-    half_width = float(t_quantile(finite.size)) * sd / math.sqrt(finite.size)
+    half_width = float(t_quantile(finite.size - 1)) * sd / math.sqrt(finite.size)
     return Interval(int(finite.size), mean, mean - half_width, mean + half_width, sd)
 
 
-def t_quantile(n: int | Values) -> Values:
-    """Return the multiple of the standard error that gives the 95 % interval of `n` values."""
-    from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
+def t_quantile(freedom: float | Values, alpha: float = 1 - CONFIDENCE) -> Values:
+    """Return how many standard errors a t interval reaches on each side. All t intervals use this.
 
-    return np.asarray(stdtrit(n - 1, (1 + CONFIDENCE) / 2))
+    Args:
+        freedom: The degrees of freedom of the standard error.
+        alpha: The error rate of the two sides together.
+
+    >>> t_quantile(np.array([2.0, 30.0])).round(3).tolist()
+    [4.303, 2.042]
+    """
+    from scipy.special import stdtrit  # what scipy.stats.t calls, without its slow import
+
+    return np.asarray(stdtrit(freedom, 1 - alpha / 2), dtype=np.float64)
 
 
 class Samples(NamedTuple):
@@ -118,7 +126,7 @@ class Samples(NamedTuple):
             low, high = np.reshape(ends, (-1, 2)).T
             return low, high
         sizes, places = np.unique(np.maximum(self.n, 2), return_inverse=True)  # t is slow
-        half = t_quantile(sizes)[places] * self.sd / np.sqrt(sizes)[places]
+        half = t_quantile(sizes - 1)[places] * self.sd / np.sqrt(sizes)[places]
         return self.mean - half, self.mean + half
 
 
