@@ -1,14 +1,25 @@
-"""The effects of an edit on the results, point by point."""
+"""The effects of an edit on the results, or those of a scheduled experiment.
+
+Each point is compared with its own earlier runs, so the baseline of a verdict is called "before".
+This module groups the verdicts by metric and chooses among them. `comparisons/verdicts.py` words them.
+"""
 
 from __future__ import annotations
 
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from quorumlab.sim_core.answers.comparisons.cautions import worded
-from quorumlab.sim_core.answers.comparisons.verdicts import advice_on, amount_of, sentence_of
+from quorumlab.sim_core.answers.comparisons.tables import verdict_in_a_word
+from quorumlab.sim_core.answers.comparisons.verdicts import (
+    amount_of,
+    figures_of_finding,
+    sentence_of,
+    statement_of,
+)
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.of_points import FEW_ROWS, MARKS
@@ -23,7 +34,7 @@ from quorumlab.sim_core.inference.changes.regression import (
 from quorumlab.sim_core.inference.comparison import Comparison, most_significant
 from quorumlab.sim_core.inference.factors import points_of
 from quorumlab.sim_core.inference.sweeps.layout import Layout, layout_of
-from quorumlab.sim_core.inference.verdicts import Verdict
+from quorumlab.sim_core.inference.verdicts import FINDINGS, Verdict
 from quorumlab.sim_core.results.means.measurements import is_measured
 from quorumlab.sim_core.results.means.survivors import LOST
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
@@ -35,11 +46,10 @@ from quorumlab.sim_core.text.formatting import (
     distinct,
     number_format,
     percent,
-    plain,
     probability,
     some,
 )
-from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.sim_core.text.messages import counted, listed, shortened
 
 MAX_METRICS = 4
 MAX_SUBJECT = 40
@@ -48,13 +58,8 @@ LEADING = "leading changes"
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 NOT_RULED_OUT = "Too few replicates to rule out a change"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
-UNSURE = {
-    Verdict.UNTESTED: "differs from before {}, and cannot be tested",
-    Verdict.INCOMPLETE: "differs from before {}, and missing values leave it inconclusive",
-    Verdict.UNDEFINED: "cannot be compared {}",
-    Verdict.TOO_FEW: "differs from before {}, but is inconclusive",
-    Verdict.NO_DIFFERENCE: "shows no relevant difference from before {}",
-}
+UNSETTLED = (Verdict.UNTESTED, Verdict.INCOMPLETE, Verdict.UNDEFINED)
+"""The verdicts without a finding that always get a statement."""
 Runs = Sequence[RunRecord]
 
 
@@ -170,15 +175,14 @@ def _other_curves(regression: Regression, before: Runs, after: Runs) -> list[str
 
 
 def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[Statement]:
-    """Yield the established changes of a metric, and statements on the unsettled ones."""
+    """Yield a statement for each verdict on a metric, with the largest change as its example."""
     metric = moved[0].metric
-    subject = as_subject(moved[0].words or moved[0].metric)
     n_points = sum(comparison.metric == metric for comparison in regression.comparisons)
     groups = {
         verdict: [comparison for comparison in moved if comparison.verdict == verdict]
-        for verdict in (Verdict.WORSE, *MARKS, *UNSURE)
+        for verdict in (Verdict.WORSE, *Verdict)
     }
-    verdicts = [verdict for verdict in groups if verdict in MARKS and groups[verdict]]
+    verdicts = [verdict for verdict in groups if verdict in FINDINGS and groups[verdict]]
     verdicts.sort(key=lambda verdict: not any(map(is_changed, groups[verdict])))
     is_everywhere = sum(len(groups[verdict]) for verdict in verdicts) == len(moved)
     overall = [
@@ -187,35 +191,66 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
         if comparison.metric == metric and not is_everywhere
     ]
     for comparison in overall:
-        lead = f"{subject} is {comparison.verdict}"
-        text = f"{lead} than {_then(comparison)} on average over the points: {_figures(comparison)}"
-        yield Statement(
-            text, worded(comparison.cautions), lead, comparison.verdict, aside=_size(comparison)
-        )
+        yield _of_finding(comparison, regression, "on average over the points")
+    n_open = len(groups[Verdict.TOO_FEW])
     for verdict in verdicts:
-        lead = f"{subject} is {verdict}"
         # The count must be that of `Regression.losses`.
         group = [*filter(is_worse, groups[verdict])] or groups[verdict]
-        (where, largest) = _largest(group, n_points)
-        text = f"{lead} than {_then(largest)} {where}{_example(group, largest)}"
+        more = ""
         if n_slight := len(groups[verdict]) - len(group):
-            text += f". At {n_slight:,} more, the loss is within the smallest effect"
-        n_open = len(groups[Verdict.TOO_FEW])
+            more += f". At {n_slight:,} more, the loss is within the smallest effect"
         if n_open and verdict == verdicts[-1]:
-            text += f". It is inconclusive at {n_open:,} more"
-        yield Statement(text, worded(largest.cautions), lead, verdict, aside=_size(largest))
-    for verdict in filter(groups.get, UNSURE):
-        if verdict in (Verdict.TOO_FEW, Verdict.NO_DIFFERENCE) and (verdicts or overall):
-            continue
-        where, largest = _largest(groups[verdict], n_points)
-        text = f"{subject} {UNSURE[verdict].format(where)}{_example(groups[verdict], largest)}"
-        if verdict == Verdict.TOO_FEW:
-            text = _inconclusive(groups[verdict], where, largest)
-            n_small = len(groups[Verdict.NO_DIFFERENCE])
-            if n_small:
-                text += f". At {n_small:,} more, the change is too small to matter"
-        yield Statement(text, worded(largest.cautions))
-        verdicts.append(verdict)
+            more += f". It is inconclusive at {n_open:,} more"
+        yield _of_finding(_largest(group), regression, _where(group, n_points), more)
+    unsettled = [groups[verdict] for verdict in UNSETTLED if groups[verdict]]
+    for group in unsettled:
+        yield _without_finding(group, regression)
+    if verdicts or overall or unsettled:
+        return
+    small = groups[Verdict.NO_DIFFERENCE]
+    more = (
+        f". At {len(small):,} more, the change is too small to matter" if n_open and small else ""
+    )
+    yield _without_finding(groups[Verdict.TOO_FEW] or small, regression, more)
+
+
+def _of_finding(
+    comparison: Comparison, regression: Regression, where: str, more: str = ""
+) -> Statement:
+    """Return a finding as a statement about its metric, since it may stand for several points."""
+    reference = regression.references.get((comparison.point, comparison.metric))
+    then = f"in {reference}" if reference else "before"
+    lead = f"{as_subject(comparison.words or comparison.metric)} is {comparison.verdict}"
+    means, size = figures_of_finding(comparison, then)
+    text = f"{lead} than {then} {where}: {means} ({size}){more}"
+    return Statement(text, worded(comparison.cautions), lead, comparison.verdict, aside=size)
+
+
+def _without_finding(
+    group: Sequence[Comparison], regression: Regression, more: str = ""
+) -> Statement:
+    """Return the verdict on the largest of some changes, and count the others."""
+    largest = _largest(group)
+    reference = regression.references.get((largest.point, largest.metric), "before")
+    statement = statement_of(replace(largest, baseline=reference))
+    if group[1:]:
+        more = f". The verdict is the same at {counted(len(group) - 1, 'more point')}{more}"
+    return statement._replace(claim=statement.claim + more)
+
+
+def _largest(group: Sequence[Comparison]) -> Comparison:
+    return max(group, key=lambda comparison: abs(comparison.found.difference or 0.0))
+
+
+def _where(group: Sequence[Comparison], n_points: int) -> str:
+    """Return where a verdict holds, and where its change is largest."""
+    point = _largest(group).point
+    if len(group) == 1:
+        return f"at {point}"
+    points = "both" if n_points == 2 else f"all {n_points:,}"
+    if len(group) < n_points:
+        points = f"{len(group):,} of {n_points:,}"
+    return f"at {points} points; most at {point}"
 
 
 def on_losses(regression: Regression) -> list[str]:
@@ -256,49 +291,11 @@ def in_brief(regression: Regression) -> str:
         return ""
     alike = [each for each in changed if is_worse(each) == is_worse(changed[0])]
     metrics = sorted({each.metric for each in alike}, key=regression.place_of)
-    _, largest = _largest([each for each in alike if each.metric == metrics[0]], len(alike))
+    largest = _largest([each for each in alike if each.metric == metrics[0]])
     was, now = _means(largest)
     subject = as_subject(shortened(largest.words or largest.metric, MAX_SUBJECT))
     text = f"{subject} {was} → {now} {largest.meaning.unit}".rstrip()
     return f"{text}, and {len(metrics) - 1} more" if metrics[1:] else text
-
-
-def _then(comparison: Comparison) -> str:
-    """Return `before`, or `in NAME` for a result of a scheduled study that has kept an older reference."""
-    return comparison.baseline.removeprefix(f"{comparison.point} ")
-
-
-def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) -> str:
-    """Describe an inconclusive change, with its direction if the points agree.
-
-    The advice gives a number of replicates only if the size of the change is clear.
-    """
-    directions = {
-        "higher" if (comparison.found.difference or 0) > 0 else "lower" for comparison in group
-    }
-    text = UNSURE[Verdict.TOO_FEW].format(where)
-    if len(directions) == 1 and all(comparison.found.difference for comparison in group):
-        text = f"seems {directions.pop()} than before {where}, but that is inconclusive"
-    is_vague = largest.replicates_to_settle is None and largest.found.sd
-    advice = "add replicates to distinguish it from chance" if is_vague else advice_on(largest)
-    return (
-        f"{as_subject(largest.words or largest.metric)} {text}{_example(group, largest)}; {advice}"
-    )
-
-
-def _largest(group: Sequence[Comparison], n_points: int) -> tuple[str, Comparison]:
-    """Return where a verdict holds, and the largest of its changes."""
-    largest = max(group, key=lambda comparison: abs(comparison.found.difference or 0.0))
-    if len(group) == 1:
-        return f"at {largest.point}", largest
-    if len(group) < n_points:
-        return f"at {len(group):,} of {n_points:,} points", largest
-    return "at both points" if n_points == 2 else f"at all {n_points:,} points", largest
-
-
-def _example(group: Sequence[Comparison], largest: Comparison) -> str:
-    where = f"; most at {largest.point}" if len(group) > 1 else ""
-    return f"{where}: {_figures(largest)}"
 
 
 def _means(comparison: Comparison) -> list[str]:
@@ -310,15 +307,6 @@ def _evidence(comparison: Comparison) -> str:
     if comparison.is_fact:
         return "in every run"
     return "not tested" if comparison.p_adjusted is None else probability(comparison.p_adjusted)
-
-
-def _size(comparison: Comparison) -> str:
-    return f"{amount_of(comparison)}, {_evidence(comparison)}"
-
-
-def _figures(comparison: Comparison) -> str:
-    was, now = _means(comparison)
-    return f"from {was} to {now} {comparison.meaning.unit}".rstrip() + f" ({_size(comparison)})"
 
 
 def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
@@ -400,11 +388,9 @@ def _tables(moved: Sequence[Comparison], n_rows: int, names: Names) -> list[Repo
 
 
 def _word(comparison: Comparison, *, has_larger_loss: bool) -> str:
-    word = "inconclusive" if comparison.verdict == Verdict.TOO_FEW else str(comparison.verdict)
+    word = verdict_in_a_word(comparison)
     if has_larger_loss and comparison.verdict == Verdict.WORSE and not is_worse(comparison):
         word = "slightly worse"
-    if comparison.verdict == Verdict.NO_DIFFERENCE:
-        word = f"within ±{plain(comparison.smallest_effect)}"
     return f"{word} (caution)" if comparison.cautions and comparison.is_finding else word
 
 

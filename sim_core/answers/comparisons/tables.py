@@ -125,20 +125,25 @@ def percentile_rows(report: Report) -> list[tuple[str, ...]]:
     ]
 
 
+def verdict_in_a_word(comparison: Comparison) -> str:
+    """Return a verdict for a table cell, without any detail."""
+    if comparison.verdict == Verdict.NO_DIFFERENCE:
+        return f"within ±{plain(comparison.smallest_effect)}"
+    return "inconclusive" if comparison.verdict == Verdict.TOO_FEW else str(comparison.verdict)
+
+
 def short_verdict(comparison: Comparison) -> str:
-    """Return a verdict that is short enough for a table cell."""
+    """Return a verdict with the details that fit into a table cell."""
     verdict = comparison.verdict
+    text = verdict_in_a_word(comparison)
     if verdict == Verdict.TOO_FEW and comparison.replicates_needed is not None:
         return inconclusive(comparison.replicates_needed)
-    if verdict == Verdict.TOO_FEW:
-        return "inconclusive"
-    if verdict in (*EXPLAINED, Verdict.UNCERTAIN):
-        return str(verdict)
-    text = f"{verdict}, small" if comparison.is_finding and comparison.is_small else str(verdict)
+    if verdict in (*EXPLAINED, Verdict.UNCERTAIN, Verdict.TOO_FEW):
+        return text
     if comparison.is_fact:
-        text = f"{verdict} in every run"
-    if verdict == Verdict.NO_DIFFERENCE:
-        text = f"within ±{plain(comparison.smallest_effect)}"
+        text += " in every run"
+    elif comparison.is_finding and comparison.is_small:
+        text += ", small"
     return f"{text} (caution)" if comparison.cautions else text
 
 

@@ -83,7 +83,7 @@ def claim_of(comparison: Comparison) -> Claim:
         return Claim(f"{_lead(comparison)} than {baseline} {words}", points, aside)
     if comparison.is_finding:
         scope = "" if comparison.meaning.phrase else f" in {subject}"
-        words, aside = _finding(comparison)
+        words, aside = figures_of_finding(comparison, f"with {baseline}")
         return Claim(
             f"{point} is {comparison.verdict}{scope}{when(comparison)}: {words}", points, aside
         )
@@ -163,8 +163,11 @@ def _over_draws(comparison: Comparison, spread: Spread) -> tuple[str, str]:
     return f"{subject} on average", f"{percent(1 - comparison.alpha)} range {ends}"
 
 
-def _finding(comparison: Comparison) -> tuple[str, str]:
-    """Return the two means of a finding, and its size with the evidence."""
+def figures_of_finding(comparison: Comparison, source: str) -> tuple[str, str]:
+    """Return the two means of a finding, and its size with the evidence.
+
+    `source` follows the baseline's mean. It is `with old` for a point, and `before` after an edit.
+    """
     estimate = comparison.found
     meaning = comparison.meaning
     phrase = meaning.phrase or "{}"
@@ -178,7 +181,7 @@ def _finding(comparison: Comparison) -> tuple[str, str]:
     if meaning.unit and meaning.unit not in meaning.phrase.split():
         mean, baseline_mean = (f"{text} {meaning.unit}" for text in (mean, baseline_mean))
     separator = " vs" if phrase.endswith("{}") else ", vs"
-    means = f"{phrase.format(mean)}{separator} {baseline_mean} with {comparison.baseline}"
+    means = f"{phrase.format(mean)}{separator} {baseline_mean} {source}"
     means += _in_pairs(comparison)
     scale, unit = (100, " percentage points") if is_share else (1, "")
     if comparison.is_fact:
@@ -241,10 +244,10 @@ def _predicate(comparison: Comparison) -> str:
         return f"shows no relevant difference (smaller than {limit}): {amount}, {p}"
     if _excludes_zero(estimate) and estimate.p != comparison.p_adjusted:
         p += " after allowing for the other tests"
-    return f"is inconclusive{_in_pairs(comparison)}: {amount}, {p}; {advice_on(comparison)}"
+    return f"is inconclusive{_in_pairs(comparison)}: {amount}, {p}; {_advice(comparison)}"
 
 
-def advice_on(comparison: Comparison) -> str:
+def _advice(comparison: Comparison) -> str:
     """Return advice on how to resolve an inconclusive comparison."""
     estimate = comparison.found
     if estimate.p is None:

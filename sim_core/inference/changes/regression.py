@@ -43,6 +43,8 @@ from quorumlab.sim_core.text.messages import expect_known
 # The mean of all points is tested at this share of alpha, so that it adds few false findings.
 OVERALL = "the mean of all points"
 OVERALL_LEVEL = 0.2
+REFERENCES = "their references"
+"""Stands for the experiments of the mean of all points, if any point has an `Older` baseline."""
 
 
 class Older(NamedTuple):
@@ -99,6 +101,9 @@ class Regression:
     """The compared points and metrics whose runs repeat the earlier ones, in all metrics."""
     fewer: frozenset[tuple[str, str]] = frozenset()
     """The compared points and metrics that have fewer runs than before."""
+
+    references: Mapping[tuple[str, str], str] = field(default_factory=dict)
+    """The experiment of each point and metric whose baseline is an `Older` one."""
 
     def place_of(self, metric: str) -> int:
         """Return the position of a metric in the model's order."""
@@ -225,6 +230,12 @@ def compare_versions(
         for comparison in comparisons
         if _lacks_direction(comparison.metric, meanings, comparison.meaning)
     }
+    references = {
+        (label, metric): baseline.experiment
+        for label, point in pairs.items()
+        for metric, baseline in point.older.items()
+    }
+    references |= {(OVERALL, metric): REFERENCES for _, metric in references}
     return Regression(
         comparisons=comparisons,
         lost=tuple(lost),
@@ -236,6 +247,7 @@ def compare_versions(
         moved=moved,
         other_units=other_units,
         outcomes=meanings.outcomes,
+        references=references,
         repeated=_repeated(pairs, comparisons),
         fewer=frozenset(
             (comparison.point, comparison.metric)
@@ -325,9 +337,7 @@ def _overall(pairs: Mapping[str, _Point], question: Question) -> tuple[Compariso
         _averaged(runs, metrics) for runs in zip(*(point[:2] for point in complete), strict=True)
     )
     older = {
-        name: Older(
-            "their references", _averaged([point.earlier(name) for point in complete], [name])
-        )
+        name: Older(REFERENCES, _averaged([point.earlier(name) for point in complete], [name]))
         for name in metrics
         if any(name in point.older for point in complete)
     }

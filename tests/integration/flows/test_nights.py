@@ -132,7 +132,7 @@ def test_night_whose_result_has_changed_says_so_once(was, now):
     _, changed, same = nights_of_a_grid([], f"{was} 1", f"{now} 1", f"{now} 1")
     assert (changed.status, changed.is_green) == ("changed", False)
     assert changed.title == f"Changed: wait {was} → {now} (n1)"
-    assert f"from {was} to {now}" in changed.headline
+    assert f"{float(now):g} vs {float(was):g} before" in changed.headline
     assert (same.title, same.reference, same.is_green) == ("n2", "n1", True)
 
 

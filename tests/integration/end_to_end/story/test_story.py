@@ -187,7 +187,7 @@ def read_first_screens(services, page):
         title = rf"^{word}: (stock.*?) ([\d,.]+) → ([\d,.]+) t.* \({night}\)$"
         metric, was, now = re.match(title, logged.info.run_name).groups()
         assert (float(now.replace(",", "")) < float(was.replace(",", ""))) == (word == "Worse")
-        nights[word] = night, f"{metric} is {verdict} than .* from {was} to {now} t"
+        nights[word] = night, f"{metric} is {verdict} than .*: {now} t vs {was} t"
         wanted = {"flow_runs": {"name": {"like_": f"{word}: "}}}
         (flow_run,) = services.ask("POST", "flow_runs/filter", wanted).json()
         page.goto(f"{prefect}/v2/runs/flow-run/{flow_run['id']}")

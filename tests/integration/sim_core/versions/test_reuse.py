@@ -175,7 +175,7 @@ def test_same_name_is_refused_with_the_files_or_keeps_the_old_experiment():
     done = command(*sweep, "experiment.keep_old=true")
     (old,) = Path("workspace/experiments").glob("a-2*")
     assert f"a against {old.name}" in done.out
-    assert "(+8, in every run)" in done.out
+    assert "before (8 more in every run)" in done.out
     assert "rate.csv changed" in call("compare", old.name, "a", columns=400).out
 
 

@@ -39,17 +39,19 @@ def test_p_allows_for_all_points_and_agrees_with_the_verdict():
     test, first = stats.ttest_1samp(extra, 0), found.comparisons[0]
     assert first.p_adjusted == pytest.approx(6 * test.pvalue)
     assert first.found.ci_high == pytest.approx(test.confidence_interval().high)
-    assert "seems higher than before" in answer.texts[0]
-    assert "inconclusive" in answer.texts[0]
-    assert "(+10.0 ± 5.9, p = .055); about 7 replicates would settle" in answer.texts[0]
+    assert answer.texts[0] == (
+        "size-0 against before: cases is inconclusive: +10.0 ± 5.9, p = .055 after allowing for "
+        "the other tests; about 7 replicates would settle a difference of this size. "
+        "The verdict is the same at 2 more points"
+    )
 
 
 def test_better_and_worse_points_are_both_told():
     waits = np.array([[60], [30], [20]]) + SEEDS
     _, answer = told(sweep(wait=waits), sweep(wait=waits + np.array([[-10], [0], [10]])))
     assert answer.texts == [
-        "wait is worse than before at size-2: from 22 to 32 (+10, in every run)",
-        "wait is better than before at size-0: from 62 to 52 (-10, in every run)",
+        "wait is worse than before at size-2: 32 vs 22 before (10 more in every run)",
+        "wait is better than before at size-0: 52 vs 62 before (10 less in every run)",
     ]
 
 
@@ -126,7 +128,7 @@ def test_one_common_seed_does_not_hide_the_others():
             record("a", k, {"wait": s}, seed=s, seed_is_given=True) for k, s in enumerate(seeds)
         ]
 
-    assert "from 2 to 167" in told(runs(1, 2, 3), runs(1, 200, 300))[1].texts[0]
+    assert "wait is inconclusive: +165" in told(runs(1, 2, 3), runs(1, 200, 300))[1].texts[0]
 
 
 def test_a_curve_that_ends_as_before_is_named():
@@ -140,5 +142,5 @@ def test_points_with_a_small_change_are_told_beside_the_inconclusive_ones():
     waits = np.array([[100], [200]]) + 10 * SEEDS
     noise = np.array([3.0, -2, 1, -3, 2])
     _, answer = told(sweep(wait=waits), sweep(wait=waits + np.array([[9], [0.001]]) * noise))
-    assert "at size" in answer.texts[0]
+    assert answer.texts[0].startswith("size-0 against before: wait is inconclusive")
     assert answer.texts[0].endswith("At 1 more, the change is too small to matter")
