@@ -21,7 +21,6 @@ MODULES = (
     "mlflow.store.tracking.sqlalchemy_store",
     "prefect.flow_engine",
     "prefect.task_engine",
-    "psycopg",
     "pyarrow.parquet",
     "scipy.stats",
 )
