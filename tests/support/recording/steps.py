@@ -9,9 +9,11 @@ import gc
 import os
 import runpy
 import shlex
+import shutil
 import sys
 import tempfile
 import traceback
+from contextlib import contextmanager
 from functools import partial
 from importlib import import_module
 from importlib.metadata import entry_points
@@ -50,8 +52,7 @@ class Recorder:
     def record(self, case):
         """Return the lines of a case, and a message for each step with an unexpected exit code."""
         lines, failures = [], []
-        with tempfile.TemporaryDirectory() as temporary:
-            folder = Path(temporary).resolve()
+        with _temporary_folder() as folder:
             project = folder / "project"
             _write(project, case.get("files", {}))
             given = set(project.rglob("*"))
@@ -91,6 +92,7 @@ class Recorder:
             import_module(name)
         gc.freeze()
         out, err, modules = (project.with_name(name) for name in ("out", "err", "modules"))
+        modules.write_text("")  # a fork that is killed reports none
         sys.stdout.flush()
         if not (pid := os.fork()):
             code = 1
@@ -107,6 +109,16 @@ class Recorder:
         self._needed = modules.read_text().split()
         errors = [f"stderr: {line}" for line in err.read_text().splitlines()]
         return code, out.read_text().splitlines() + errors
+
+
+@contextmanager
+def _temporary_folder():
+    """Unlike a `TemporaryDirectory`, this folder outlives the exit handlers of a fork."""
+    folder = Path(tempfile.mkdtemp()).resolve()
+    try:
+        yield folder
+    finally:
+        shutil.rmtree(folder)
 
 
 def _exit_code_of(action):
