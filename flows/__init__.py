@@ -10,15 +10,16 @@ notebooks), `deployed` (Prefect's forms and schedules; it lists the modules here
 flows) and `slurm` (jobs). These are the steps of
 `quorumlab run -m --model shop.py:run parameters.tills=1,2,3`:
 
-1. `cli.commands.run` reads the arguments, and `head_start` starts the slow child processes early.
+1. `cli.commands.run` reads the arguments, and `launching.head_start` starts the slow child
+   processes early.
 2. `config.compose` builds a validated configuration with three points. To learn which parameters
    exist, this step already freezes the user's project (takes a snapshot of its code and data) and
    briefly tests the model.
-3. `launch.prepare` plans the runs, names the experiment, and asks `tasks.history` what to do if an
-   experiment with that name already exists. So far, nothing has been written to the workspace.
-4. `launch.launch_study` starts Prefect's server, and `flow_run` wraps the rest in a flow run. With
+3. `launching.launch` plans the runs, names the experiment, and asks `tasks.history` what to do if
+   an experiment with that name already exists. So far, nothing has been written to the workspace.
+4. It then starts Prefect's server, and `launching.flow_run` wraps the rest in a flow run. With
    `orchestrator=none`, this step is skipped. With `executor=slurm`, a job is submitted instead.
-5. `experiment.run_named` calls the stages in `tasks`, from `register` to `publish`.
+5. `experiment.run_named` calls the stages in `tasks.stages`, from `register` to `publish`.
 6. `terminal` shows the progress and the *answer* (the sentences that sum up the experiment), and
    `stored.clean_up` removes data that is no longer needed.
 
@@ -26,5 +27,6 @@ flows) and `slurm` (jobs). These are the steps of
 
 The other packages do the work of further commands. `recovery` resumes and repairs experiments,
 `comparing` compares them, `archive` packs a study into one file, `speed` times a model, and
-`services` keeps Prefect, MLflow and the dashboard running.
+`services` keeps Prefect, MLflow and the dashboard running. `environment` prepares the process for
+all entry points.
 """

@@ -2,7 +2,7 @@
 
 `run_named` goes through these stages. Only the first three need the model:
 
-    plan           passes on the plan that `flows.launch` has made
+    plan           passes on the plan that `flows.launching.launch` has made
     register       takes the experiment's lock, and records its runs in the ledger
     simulate       executes the runs without a result, round by round
     validate       checks the stored runs, and quarantines those that fail a check
@@ -15,7 +15,7 @@
 show a finished experiment whose model no longer exists.
 
 Every stage is called through `Orchestrator.run`. The base orchestrator simply calls the stage's
-function, while `flows.flow_run.PrefectOrchestrator` runs the function as a Prefect task. The order
+function, while `flows.launching.flow_run.PrefectOrchestrator` runs the function as a Prefect task. The order
 of the stages is therefore defined once, and applies with and without Prefect.
 
 A failed run does not stop the stages. The results that exist are written and published, and
@@ -43,7 +43,6 @@ from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.causes import last_printed_error
-from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.failures import can_debug, debug_command
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.history.earlier_results import compare_with_old, predecessors
@@ -53,17 +52,18 @@ from quorumlab.tasks.history.start_over import rename_if_outdated
 from quorumlab.tasks.mlflow.live.updates import LiveUpdates
 from quorumlab.tasks.mlflow.messenger import ending_left_runs
 from quorumlab.tasks.monitoring.utilisation import LITTLE
-from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
-from quorumlab.tasks.plan import early_title_doubts, plan_experiment
-from quorumlab.tasks.publish import publish, publish_ahead
-from quorumlab.tasks.read_results import read_results
-from quorumlab.tasks.register import register
 from quorumlab.tasks.report.figure_functions import FUNCTIONS
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
-from quorumlab.tasks.simulate import simulate
-from quorumlab.tasks.validate import validate
-from quorumlab.tasks.write_results import write_results
+from quorumlab.tasks.stages.compare import compare_points
+from quorumlab.tasks.stages.name import NamedPlan
+from quorumlab.tasks.stages.plan import early_title_doubts, plan_experiment
+from quorumlab.tasks.stages.publish import publish, publish_ahead
+from quorumlab.tasks.stages.read_results import read_results
+from quorumlab.tasks.stages.register import register
+from quorumlab.tasks.stages.simulate import simulate
+from quorumlab.tasks.stages.validate import validate
+from quorumlab.tasks.stages.write_results import write_results
 
 
 def run_named(
@@ -75,7 +75,7 @@ def run_named(
     """Run all replicates that have no result yet, for every point, and publish the results.
 
     Args:
-        named: The experiment, as `flows.launch` has planned and named it.
+        named: The experiment, as `flows.launching.launch` has planned and named it.
         orchestrator: Runs the stages. By default, they are called directly, without Prefect.
         listener: Receives progress events.
 

@@ -1,6 +1,6 @@
 """The deployed flow `experiment`, whose form takes a whole configuration.
 
-Commands do not use this flow, because its form is slow to build. Commands use `flows/flow_run.py`.
+Commands do not use this flow, because its form is slow to build. Commands use `flows/launching/flow_run.py`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from quorumlab.flows.deployed.experiment_steps import deployed, run_composed, te
 from quorumlab.flows.deployed.registered import refuse_untrusted
 from quorumlab.flows.deployed.run_names import given_name
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.flow_run import FlowWork, run_in_flow
+from quorumlab.flows.launching.flow_run import FlowWork, run_in_flow
 from quorumlab.sim_core.errors import (
     ConfigurationError,
 )
@@ -27,8 +27,8 @@ from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.executors.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart
-from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.session import ProgressListener
+from quorumlab.tasks.stages.plan import plan_experiment
 
 
 def _flow_run_name() -> str:

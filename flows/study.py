@@ -41,10 +41,10 @@ from quorumlab.tasks.history.nights import (
     write_night,
 )
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
-from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
 from quorumlab.tasks.prefect.artifacts import as_data_url
 from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done, name_flow_run
+from quorumlab.tasks.stages.plan import plan_experiment
 
 
 def _flow_run_name() -> str:

@@ -46,7 +46,7 @@ from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.origin import Origin, origin_of
 from quorumlab.tasks.report.result_folder import ResultFolder
-from quorumlab.tasks.write_results import RECORD
+from quorumlab.tasks.stages.write_results import RECORD
 
 
 def archive_experiments(

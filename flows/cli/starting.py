@@ -27,7 +27,7 @@ def launch_and_print(
         UserError: the settings cannot be used. Nothing has been started or written.
         RunFailed: a run failed or is invalid.
     """
-    from quorumlab.flows.launch import launch_study
+    from quorumlab.flows.launching.launch import launch_study
     from quorumlab.sim_core.system.folders.workspace import Workspace
 
     console = Console(stderr=bool(document), highlight=False)

@@ -23,8 +23,8 @@ from rich.console import Console
 from quorumlab.flows.assembly.compose import compose_study
 from quorumlab.flows.deployed.run_names import free_name, given_name
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
-from quorumlab.flows.flow_run import FlowWork, attending, run_in_flow
-from quorumlab.flows.launch import Naming, prepare
+from quorumlab.flows.launching.flow_run import FlowWork, attending, run_in_flow
+from quorumlab.flows.launching.launch import Naming, prepare
 from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.slurm.submit import results_of, submit
 from quorumlab.sim_core.answers.findings import Findings
@@ -37,7 +37,6 @@ from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.tasks.executors.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart, with_name
-from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
 from quorumlab.tasks.prefect.artifacts import show_stop
 from quorumlab.tasks.prefect.flow_run_states import (
@@ -47,6 +46,7 @@ from quorumlab.tasks.prefect.flow_run_states import (
     name_flow_run,
 )
 from quorumlab.tasks.session import REPORT, ProgressListener, Session
+from quorumlab.tasks.stages.name import NamedPlan
 
 
 def tell_flow(text: str) -> None:

@@ -23,7 +23,7 @@ from quorumlab.flows.assembly.calibration import expect_calibration
 from quorumlab.flows.assembly.compose import compose_experiment, compose_optimisation, compose_study
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.environment import Output
-from quorumlab.flows.launch import launch_study
+from quorumlab.flows.launching.launch import launch_study
 from quorumlab.flows.python.batch_results import BatchResults
 from quorumlab.flows.python.callers_environment import borrowed_environment
 from quorumlab.flows.python.load_results import load

@@ -5,6 +5,6 @@
 - `publishing.py` sends an experiment to MLflow afterwards.
 - `replay.py` executes one run again, to check or to restore it.
 
-These modules may launch an experiment. What `flows/launch.py` itself needs of stored experiments is
+These modules may launch an experiment. What `flows/launching/launch.py` itself needs of stored experiments is
 in `flows/stored`.
 """

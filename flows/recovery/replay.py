@@ -60,7 +60,7 @@ from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import delivering
 from quorumlab.tasks.execution.failures import can_debug
-from quorumlab.tasks.plan import renewed
+from quorumlab.tasks.stages.plan import renewed
 
 Use = tuple[Experiment, RunRow]
 """An experiment, and a run as that experiment uses it."""

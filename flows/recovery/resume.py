@@ -26,7 +26,7 @@ from quorumlab.flows.environment import (
     prepare_environment,
 )
 from quorumlab.flows.experiment import expect_finished, report_experiment
-from quorumlab.flows.launch import launch_study
+from quorumlab.flows.launching.launch import launch_study
 from quorumlab.flows.stored.failed_extension import SIZES, take_back
 from quorumlab.flows.stored.lost_tables import runs_with_lost_tables
 from quorumlab.flows.terminal.progress import Terminal
@@ -49,7 +49,7 @@ from quorumlab.sim_core.system.folders.workspace import (
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.history.generated_names import generated_names, with_name
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.stages.plan import plan_experiment
 
 
 def launch_experiment(

@@ -28,8 +28,8 @@ from typing import Any
 
 import msgspec
 
-from quorumlab.flows.job_choice import JOBS
 from quorumlab.flows.slurm import client
+from quorumlab.flows.slurm.job_choice import JOBS
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
 from quorumlab.sim_core.model_interface.registry import experiment_config

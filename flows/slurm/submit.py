@@ -23,9 +23,9 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from quorumlab.flows.job_choice import FOR_THIS_JOB
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.array import array_commands, array_script
+from quorumlab.flows.slurm.job_choice import FOR_THIS_JOB
 from quorumlab.flows.slurm.jobs import Job, Submission, active_jobs, as_stored
 from quorumlab.flows.slurm.memory import memory_options
 from quorumlab.flows.slurm.options import (

@@ -23,7 +23,7 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.job_choice import JOBS
+from quorumlab.flows.slurm.job_choice import JOBS
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work

@@ -1,6 +1,6 @@
 """Check that a model's stored runs still hold, where their files cannot tell.
 
-`prepare` (`flows/launch.py`) asks this of each named plan. A user's model refuses to add runs under a
+`prepare` (`flows/launching/launch.py`) asks this of each named plan. A user's model refuses to add runs under a
 changed environment variable, and may name a stored run to repeat (`user_models/running/repeated_run.py`). If the
 repeat differs, the plan gets another code hash, and so reuses nothing.
 
@@ -27,7 +27,7 @@ from quorumlab.sim_core.runs.same_run import RunContent, compare_contents
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.name import NamedPlan
+from quorumlab.tasks.stages.name import NamedPlan
 
 DRAWING = {
     **dict.fromkeys(("figures", "titles", "outcomes", "comparison", "output", "metrics"), True),

@@ -11,7 +11,7 @@ The order of events
 1. A method's `conclude` makes the `Findings` (`findings`). It uses the builders below, or fills in
    the fields itself. `sim_core/methods/conclusion.py` adds the warnings of the runs.
 2. Each output takes the fields for which it has room: `flows/terminal/findings.py`, the modules of
-   `tasks/report/`, `tasks/prefect/artifacts.py`, `tasks/write_results.py` and
+   `tasks/report/`, `tasks/prefect/artifacts.py`, `tasks/stages/write_results.py` and
    `flows/python/results.py`. An output decides on layout and escaping, but not on the claims.
 
 The builders

@@ -10,8 +10,8 @@ them and stores the results. The engine never asks which kind of study it is run
 1. `first_round(points)`, before anything is written. Wrong settings should fail here.
 2. `identity()`, to see whether a stored study of the same name can be continued (`continuation`).
 3. `next_round(so_far)`, whenever all runs so far have ended, until it asks for nothing new
-   (`tasks.execution.rounds`).
-4. `is_complete(so_far)`, to decide whether the experiment has finished (`tasks.read_results`).
+   (`tasks.stages.rounds`).
+4. `is_complete(so_far)`, to decide whether the experiment has finished (`tasks.stages.read_results`).
 5. `with_outcomes(results)`, which may add outcomes such as a peak to the results of all outputs.
 6. `conclude(so_far)`, whose `Findings` become the terminal's answer, the report and all other outputs.
 

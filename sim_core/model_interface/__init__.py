@@ -29,8 +29,8 @@ In the driver, which is the process of the command:
 1. `Preparation.complete` may add to the composed settings. They are then validated against
    `Model.experiment`.
 2. `Model.identity` and `Model.version` give the run keys (`runs/plan.py`).
-3. `Model.check` may refuse the settings, and `Model.notes_on` may warn (`flows/launch.py`).
-4. `Preparation.prepare` stores what workers will need (`tasks/register.py`).
+3. `Model.check` may refuse the settings, and `Model.notes_on` may warn (`flows/launching/launch.py`).
+4. `Preparation.prepare` stores what workers will need (`tasks/stages/register.py`).
 
 In a worker, for the runs that the ledger does not have yet (`runs/simulate.py`):
 

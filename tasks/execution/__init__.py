@@ -5,7 +5,7 @@ driver writes to the ledger. A *worker* is a process that simulates runs. It sto
 may be killed at any time. A *batch* is a list of runs that one worker gets at once. An *executor*
 (`tasks/executors`) provides the workers. Results do not depend on the choice of executor, worker or batch.
 
-`tasks/simulate.py` contains the main loop that uses this package. These are the modules, in the
+`tasks/stages/simulate.py` contains the main loop that uses this package. These are the modules, in the
 order in which they are used:
 
     choose the next runs of a study          rounds; stored_progress finds the stored results

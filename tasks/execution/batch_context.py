@@ -1,6 +1,6 @@
 """State that the batches of a round share with each other and with the dispatch loop.
 
-Each batch runs in a thread of the driver. It reports to the loop in `tasks/simulate.py` by
+Each batch runs in a thread of the driver. It reports to the loop in `tasks/stages/simulate.py` by
 appending to one of the queues in `BatchContext`, such as `returned`. The loop empties these queues
 about once a second.
 """

@@ -6,7 +6,7 @@ of each point stay in the schedule. As soon as any run succeeds or fails with a 
 removed runs return to the schedule. If that never happens, the removed runs remain in the state
 `planned`.
 
-`simulate` in `tasks/simulate.py` enables this check for a round if both of these conditions hold:
+`simulate` in `tasks/stages/simulate.py` enables this check for a round if both of these conditions hold:
 
 - No run of the round has begun or has a result. A repeated command therefore tries all runs. If the
   repeated command stopped early too, the same first runs would fail again, and the user could never

@@ -1,6 +1,6 @@
 """Find the stored warm-up from which a run can start.
 
-`sim_core/runs/warm_ups.py` explains shared warm-ups. `tasks/simulate.py` uses this module only for
+`sim_core/runs/warm_ups.py` explains shared warm-ups. `tasks/stages/simulate.py` uses this module only for
 a round in which some runs have a common warm-up.
 """
 

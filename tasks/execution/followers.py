@@ -164,7 +164,7 @@ class Followers:
     """Decides which runs may start from a saved warm-up.
 
     One instance serves all rounds of a command. Batches call `may_follow`, `starts_over`, `refusal`
-    and `learn` from their threads. The loop in `tasks/simulate.py` calls all other methods.
+    and `learn` from their threads. The loop in `tasks/stages/simulate.py` calls all other methods.
     """
 
     def __init__(self, session: Session) -> None:

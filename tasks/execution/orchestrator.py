@@ -1,4 +1,4 @@
-"""Run stages and batches without Prefect. The Prefect subclass is in `flows/flow_run.py`."""
+"""Run stages and batches without Prefect. The Prefect subclass is in `flows/launching/flow_run.py`."""
 
 from __future__ import annotations
 

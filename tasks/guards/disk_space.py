@@ -1,6 +1,6 @@
 """Estimate the size of the runs' output tables, and check that the tables fit on the disk.
 
-`tasks/register.py` calls this module if the model's runs may produce tables.
+`tasks/stages/register.py` calls this module if the model's runs may produce tables.
 """
 
 from __future__ import annotations

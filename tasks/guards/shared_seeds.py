@@ -1,6 +1,6 @@
 """Refuse an experiment whose replicates share a seed. The model says which seeds they share.
 
-1. `expect_own_seeds_ahead` asks before anything is written (`flows/launch.py`).
+1. `expect_own_seeds_ahead` asks before anything is written (`flows/launching/launch.py`).
 2. `SeedWatch` asks while the runs arrive, for the seeds that no short trial has seen (`simulate.py`).
 3. `expect_own_seeds` asks before any results are reported, also reused ones (`validate.py`).
 

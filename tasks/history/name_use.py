@@ -10,7 +10,7 @@ For example, a user has run `experiment.name=rates` with 5 replicates. Repeating
 stored experiment has failed, the command starts over even without `experiment.keep_old`, because a
 modeller who fixes a mistake repeats the same command, often many times a day.
 
-After a conflict, `prepare` in `flows/launch.py` offers to set `experiment.keep_old`, but only at a
+After a conflict, `prepare` in `flows/launching/launch.py` offers to set `experiment.keep_old`, but only at a
 terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job, nobody would see the
 question. Results must not be renamed without consent, so in those cases the conflict remains an
 error.

@@ -9,7 +9,7 @@ different terms:
     our point            an MLflow run nested in the whole, with means and curves
     our run              an MLflow run nested in its point, only with `tracking.replicates`
 
-Publishing takes these steps. `tasks/publish.py` runs the final publication.
+Publishing takes these steps. `tasks/stages/publish.py` runs the final publication.
 
 1. The driver starts a child process, the *publisher*, so that the driver neither imports MLflow nor
    waits for it (`messenger`, `publisher`). If there is no publisher, the driver does step 4 itself.

@@ -17,21 +17,21 @@ from prefect.states import Failed
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.failures import BatchHasFailures
 from quorumlab.tasks.execution.orchestrator import P, Result
 from quorumlab.tasks.execution.simulate_batch import simulate_batch
 from quorumlab.tasks.monitoring.logs import Log
-from quorumlab.tasks.plan import plan_experiment
-from quorumlab.tasks.publish import publish as _publish
-from quorumlab.tasks.read_results import read_results as _read_results
-from quorumlab.tasks.register import register as _register
 from quorumlab.tasks.session import LOG
-from quorumlab.tasks.simulate import simulate as _simulate
-from quorumlab.tasks.validate import validate as _validate
-from quorumlab.tasks.write_results import write_results as _write_results
+from quorumlab.tasks.stages.compare import compare_points
+from quorumlab.tasks.stages.plan import plan_experiment
+from quorumlab.tasks.stages.publish import publish as _publish
+from quorumlab.tasks.stages.read_results import read_results as _read_results
+from quorumlab.tasks.stages.register import register as _register
+from quorumlab.tasks.stages.simulate import simulate as _simulate
+from quorumlab.tasks.stages.validate import validate as _validate
+from quorumlab.tasks.stages.write_results import write_results as _write_results
 
 STATE_LINES = ("Finished in state", "Task run failed with state")
 STOP_LINE = re.compile(

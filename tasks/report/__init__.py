@@ -11,6 +11,6 @@ needs no change here. The outputs and their modules are:
     model, commit and command          origin
     large JSON files, Parquet tables   json_files, data_sets
 
-For example, `tasks/write_results.py` writes the charts with `write_pictures`, and passes them to
+For example, `tasks/stages/write_results.py` writes the charts with `write_pictures`, and passes them to
 `write_report`.
 """

@@ -1,6 +1,6 @@
 """Write the tables, the methods paragraph and the captions of a report as Markdown and LaTeX.
 
-`tasks/write_results.py` writes these files only if `output.tables` is set.
+`tasks/stages/write_results.py` writes these files only if `output.tables` is set.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ vl-convert holds the GIL while it draws, so threads alone would not help. A comm
 in helper processes, and builds the next charts in the meantime. Charts are drawn in the order in
 which they appear in the report, which begins with the figure that the answer refers to.
 
-`tasks/write_results.py` requests the charts only if `output.plots` is set.
+`tasks/stages/write_results.py` requests the charts only if `output.plots` is set.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Validate finished runs with Great Expectations before their results are used.
 
-The stage is `tasks/validate.py`. It applies two kinds of checks:
+The stage is `tasks/stages/validate.py`. It applies two kinds of checks:
 
 - The *ledger rules* apply to every run: for example, the hash chain is intact, and there are no
   rows beyond the committed steps. `sim_core/ledger/checks/validation.py` checks these rules, and

@@ -6,7 +6,7 @@ therefore applied after each round. The exception is a check that could fail now
 are more runs, such as a check that uses the argument `mostly`, or a check of the mean over a
 point's runs.
 
-`tasks/execution/rounds.py` applies the checks. `tasks/history/growth.py` uses the checks to
+`tasks/stages/rounds.py` applies the checks. `tasks/history/growth.py` uses the checks to
 determine whether changed expectations would have led to different runs.
 """
 

@@ -16,7 +16,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.settings import PostgresLedger
-from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.stages.plan import plan_experiment
 from tests.support.services.postgres import find_programs, postgres_server
 
 PARAMETERS = ", ".join(f"parameter_{number}=0.5" for number in range(16))

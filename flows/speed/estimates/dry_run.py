@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 import psutil
 from rich.console import Console
 
-from quorumlab.flows.launch import prepare
+from quorumlab.flows.launching.launch import prepare
 from quorumlab.flows.slurm.submit import command_for
 from quorumlab.flows.speed.benchmarks.samples import watching
 from quorumlab.flows.speed.estimates.notes import notes_on

@@ -12,7 +12,7 @@ takes the experiment's version in place of today's. One edit by the user is enou
 After an experiment has ended, a rewritten input does count as a change: the user who runs the model again
 by hand would start from the new `state.json` too.
 
-`flows/launch.py` calls this before it plans an experiment.
+`flows/launching/launch.py` calls this before it plans an experiment.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ keys. So a new experiment finds no result, checkpoint or warm-up that has anothe
 a stored trial of such an experiment (`reuse/code_hash.py`).
 
 An experiment keeps its stored stamp, and with it its keys, so it can always be read, verified and
-replayed. Up to 0.8.0, settings had no stamp, which reads as 0. `flows/earlier_release.py` decides
+replayed. Up to 0.8.0, settings had no stamp, which reads as 0. `flows/launching/earlier_release.py` decides
 whether such an experiment may be continued.
 """
 

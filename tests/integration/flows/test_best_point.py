@@ -9,8 +9,8 @@ import pytest
 from quorumlab.flows.python.load_results import load
 from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.tasks.execution.rounds import next_round
 from quorumlab.tasks.mlflow.contents.descriptions import describe_experiment
+from quorumlab.tasks.stages.rounds import next_round
 from tests.support.commands.inline import call, heads, run_inline
 from tests.support.own_models.scripted_model import install, scripted
 
@@ -43,7 +43,7 @@ def test_replicates_go_to_the_points_that_can_win_also_after_an_interruption(tmp
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:
-        patch.setattr("quorumlab.tasks.execution.rounds.next_round", interrupted)
+        patch.setattr("quorumlab.tasks.stages.rounds.next_round", interrupted)
         with pytest.raises(KeyboardInterrupt):
             run_inline(tmp_path / "other", *POINTS, UNTIL)
     assert heads(run_inline(tmp_path / "other", *POINTS, UNTIL)) == heads(outcome)

@@ -20,7 +20,7 @@ import pytest
 from prefect.settings import PREFECT_API_URL, temporary_settings
 from rich.console import Console
 
-from quorumlab.flows.flow_run import PrefectOrchestrator
+from quorumlab.flows.launching.flow_run import PrefectOrchestrator
 from quorumlab.flows.recovery.publishing import publish_experiments
 from quorumlab.flows.services.prefect_server import expect_server
 from quorumlab.flows.services.start_stop import serve_dashboard

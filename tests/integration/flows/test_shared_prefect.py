@@ -16,7 +16,7 @@ from typer import BadParameter
 
 from quorumlab.dashboard.components import links
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.flows.flow_run import run_named_as_flow
+from quorumlab.flows.launching.flow_run import run_named_as_flow
 from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.recovery.reconcile import reconcile_workspace
 from quorumlab.flows.services import register

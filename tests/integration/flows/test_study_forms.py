@@ -19,8 +19,8 @@ from quorumlab.flows.services.register import register_deployments
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.user_models.reuse import frozen
-from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect.flow_run_states import FLOWS
+from quorumlab.tasks.stages.plan import plan_experiment
 from tests.support.commands.projects import write
 
 MODEL = '''

@@ -1,9 +1,9 @@
 """Call the stages of an experiment directly, without the checks and services of a command."""
 
-from quorumlab.flows.earlier_release import for_this_release
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_named
-from quorumlab.tasks.name import NamedPlan
-from quorumlab.tasks.plan import plan_experiment
+from quorumlab.flows.launching.earlier_release import for_this_release
+from quorumlab.tasks.stages.name import NamedPlan
+from quorumlab.tasks.stages.plan import plan_experiment
 
 
 def unchecked_plan(config, points):

@@ -11,8 +11,8 @@ from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.plan import Point, plan_runs
-from quorumlab.tasks.register import register
 from quorumlab.tasks.session import open_session
+from quorumlab.tasks.stages.register import register
 from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call
 from tests.support.own_models.batched_walk import (

@@ -17,7 +17,7 @@ from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
 from quorumlab.sim_core.settings.design import UntilConfig
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.tasks.execution.rounds import next_round
+from quorumlab.tasks.stages.rounds import next_round
 from tests.support.commands.inline import heads, run_inline
 from tests.support.statistics.run_records import record
 
@@ -120,7 +120,7 @@ def test_interrupted_experiment_ends_with_the_same_runs(
             raise KeyboardInterrupt
         return rounds[-1]
 
-    monkeypatch.setattr("quorumlab.tasks.execution.rounds.next_round", interrupted)
+    monkeypatch.setattr("quorumlab.tasks.stages.rounds.next_round", interrupted)
     with pytest.raises(KeyboardInterrupt):
         run_inline(tmp_path, *NAMED, *UNTIL)
     monkeypatch.undo()

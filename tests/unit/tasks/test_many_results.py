@@ -23,18 +23,18 @@ from quorumlab.sim_core.results import stored_runs
 from quorumlab.sim_core.results.series import steps
 from quorumlab.sim_core.results.series import stored_series as series
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.tasks import write_results as writing
-from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.mlflow.contents import content
 from quorumlab.tasks.mlflow.job import job_of
 from quorumlab.tasks.mlflow.parcel import Parcel
-from quorumlab.tasks.plan import plan_experiment
-from quorumlab.tasks.read_results import read_results
-from quorumlab.tasks.register import register
 from quorumlab.tasks.report import json_files
 from quorumlab.tasks.session import open_session
-from quorumlab.tasks.simulate import simulate
-from quorumlab.tasks.validate import validate
+from quorumlab.tasks.stages import write_results as writing
+from quorumlab.tasks.stages.compare import compare_points
+from quorumlab.tasks.stages.plan import plan_experiment
+from quorumlab.tasks.stages.read_results import read_results
+from quorumlab.tasks.stages.register import register
+from quorumlab.tasks.stages.simulate import simulate
+from quorumlab.tasks.stages.validate import validate
 from tests.support.own_models.batched_walk import RandomWalk
 
 POINTS = [Point(label=f"drift-{n}", settings={"walk": {"drift": n}}) for n in range(2)]

@@ -21,10 +21,10 @@ from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.mlflow.live.tally import Tally
-from quorumlab.tasks.plan import plan_experiment
-from quorumlab.tasks.register import register
 from quorumlab.tasks.session import open_session
-from quorumlab.tasks.simulate import simulate
+from quorumlab.tasks.stages.plan import plan_experiment
+from quorumlab.tasks.stages.register import register
+from quorumlab.tasks.stages.simulate import simulate
 from tests.support.own_models.batched_walk import RandomWalk
 
 POINTS = [Point(label=f"drift-{n}", settings={"walk": {"drift": n}}) for n in range(4)]

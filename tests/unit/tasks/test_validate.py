@@ -11,7 +11,7 @@ from sqlalchemy import text
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.ledger.checks import verify
 from quorumlab.tasks.session import Session, open_session
-from quorumlab.tasks.validate import validate
+from quorumlab.tasks.stages.validate import validate
 from tests.support.commands.inline import run_inline
 
 SMALL = (

@@ -29,7 +29,7 @@ def job(context: typer.Context, what: str) -> None:
     of `run` instead.
     """
     from quorumlab.flows.cli.commands.job.running import run_job
-    from quorumlab.flows.job_choice import FOR_THIS_JOB
+    from quorumlab.flows.slurm.job_choice import FOR_THIS_JOB
     from quorumlab.flows.slurm.jobs import Job, jobs_of
     from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 

@@ -21,7 +21,7 @@ from types import FrameType
 
 from rich.console import Console
 
-from quorumlab.flows.launch import launch_study
+from quorumlab.flows.launching.launch import launch_study
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.allocation import executor_on_nodes, memory_of_the_job
 from quorumlab.flows.slurm.array import submitted_array

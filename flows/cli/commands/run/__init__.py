@@ -110,7 +110,7 @@ def run(
             f"run has no option {option}. Write settings as KEY=VALUE, such as "
             "comparison.metrics=[NAME]. quorumlab run --help lists the options"
         )
-    from quorumlab.flows.head_start import import_shared_libraries, start_services
+    from quorumlab.flows.launching.head_start import import_shared_libraries, start_services
 
     if not dry_run:
         import_shared_libraries()

@@ -15,8 +15,8 @@ from contextlib import nullcontext
 from rich.console import Console
 
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.job_choice import is_for_slurm
-from quorumlab.flows.launch import keeping_old, launch_study, prepare
+from quorumlab.flows.launching.launch import keeping_old, launch_study, prepare
+from quorumlab.flows.slurm.job_choice import is_for_slurm
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -31,7 +31,7 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.name import NamedPlan
+from quorumlab.tasks.stages.name import NamedPlan
 
 Compose = Callable[[Sequence[str]], tuple[ExperimentConfig, list[Point]]]
 

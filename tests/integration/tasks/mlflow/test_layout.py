@@ -49,7 +49,7 @@ def store(folder, database, monkeypatch):
     """Return a client of a store that the program has chosen, as for its own runs."""
     monkeypatch.setattr(fluent, "_active_experiment_id", None)
     monkeypatch.setattr("mlflow.tracking._tracking_service.utils._tracking_uri", None)
-    monkeypatch.setattr("quorumlab.flows.launch._said", set())
+    monkeypatch.setattr("quorumlab.flows.launching.launch._said", set())
     shutil.copy(database, "ours.db")
     with own_environment():
         os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"  # MLflow is used before quorumlab sets it
@@ -118,7 +118,9 @@ def test_points_have_the_peak(folder, words, key):
 
 @pytest.mark.nightly
 def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):
-    monkeypatch.setattr("quorumlab.tasks.write_results._charts", lambda *_: ())  # they take seconds
+    monkeypatch.setattr(
+        "quorumlab.tasks.stages.write_results._charts", lambda *_: ()
+    )  # they take seconds
     wanted = [("e", ""), ("speed-1", "e"), ("speed-2", "e")]
     sweep(folder, name="e")
     client = client_of(folder)

@@ -16,7 +16,7 @@ from rich.console import Console
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.cli.commands.status.runs import show_experiments, show_runs
 from quorumlab.flows.cli.commands.verify.checks import verify_workspace
-from quorumlab.flows.launch import prepare
+from quorumlab.flows.launching.launch import prepare
 from quorumlab.flows.recovery.reconcile import find_repairs
 from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES

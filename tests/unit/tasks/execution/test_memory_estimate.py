@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.flows.launch import prepare
+from quorumlab.flows.launching.launch import prepare
 from quorumlab.sim_core.built_in.adapter.dry_run import COPIES, estimated_mb
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig

@@ -25,8 +25,8 @@ from quorumlab.tasks.executors import heartbeats
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
-from quorumlab.tasks.register import register
 from quorumlab.tasks.session import ProgressListener, Session, open_session
+from quorumlab.tasks.stages.register import register
 from tests.support.own_models.batched_walk import MODEL, Walks
 
 ATTEMPTS = 3

@@ -19,7 +19,7 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.run.watch.inputs import SOURCES, Inputs, plugin_files
 from quorumlab.flows.cli.commands.run.watch.saves import COST, Saves
 from quorumlab.flows.config.files.search_path import in_project, noting_files
-from quorumlab.flows.launch import keeping_old, launch_study
+from quorumlab.flows.launching.launch import keeping_old, launch_study
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.answers.tables import ReportTable
@@ -42,9 +42,9 @@ from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.store import forget_held
 from quorumlab.tasks.executors.process_executor import Preparation, spare_workers
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.report.figure_functions import FUNCTIONS
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.stages.plan import plan_experiment
 
 Compose = Callable[[], tuple[ExperimentConfig, list[Point]]]
 OPENING = "--watch runs again after each save. It keeps every experiment."

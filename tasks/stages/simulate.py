@@ -1,6 +1,6 @@
 """The stage `simulate`: execute the runs that have no result, in batches.
 
-`execution.rounds` yields a plan for each round of the study (a sweep has one round). In each round:
+`rounds` yields a plan for each round of the study (a sweep has one round). In each round:
 
 1. `announce_round` asks the ledger which runs still lack a result. The executor starts only when
    the first such run is found, so a command that can reuse all results starts no worker.
@@ -55,7 +55,6 @@ from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.room import Room
-from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule, has_warm_ups
 from quorumlab.tasks.execution.single_runs import RUNS_ONCE, FirstRuns, first_runs_of
 from quorumlab.tasks.execution.stored_progress import announce_round
@@ -67,6 +66,7 @@ from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.stages.rounds import expect_no_misspelt_metric, rounds
 
 POLL_SECONDS = 1.0
 SHARED_POLL_SECONDS = 0.25

@@ -1,6 +1,6 @@
 """The stage `register`: add an experiment and its runs to the ledger.
 
-`flows.launch` has already checked the experiment's name, but without holding a lock. `register`
+`flows.launching.launch` has already checked the experiment's name, but without holding a lock. `register`
 therefore waits for the experiment's lock, and then calls `use_of_name` again. Before it changes an
 experiment that has ended, it saves the experiment's previous state in the ledger, so that a failed
 extension can be undone (`flows.stored.failed_extension`). `write_plan` also registers each later round of
@@ -30,7 +30,7 @@ from quorumlab.tasks.guards.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.name_use import Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.validate import try_new_expectations
+from quorumlab.tasks.stages.validate import try_new_expectations
 
 TURN_POLL_SECONDS = 0.2
 MANY_RUNS = 50_000

@@ -33,7 +33,6 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
-from quorumlab.flows.earlier_release import for_this_release
 from quorumlab.flows.environment import (
     TABLES_FOLDER,
     is_in_flow,
@@ -41,10 +40,11 @@ from quorumlab.flows.environment import (
     quiet_prefect_console,
 )
 from quorumlab.flows.experiment import report_experiment, run_named
-from quorumlab.flows.head_start import DECISIVE, start_services
-from quorumlab.flows.job_choice import is_for_slurm
+from quorumlab.flows.launching.earlier_release import for_this_release
+from quorumlab.flows.launching.head_start import DECISIVE, start_services
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
+from quorumlab.flows.slurm.job_choice import is_for_slurm
 from quorumlab.flows.stored.failed_extension import ExtensionFailed
 from quorumlab.flows.stored.lost_tables import runs_with_lost_tables
 from quorumlab.flows.stored.runs_check import (
@@ -77,8 +77,8 @@ from quorumlab.tasks.mlflow.groups import expect_callers_place
 from quorumlab.tasks.mlflow.store.client import tracking_address
 from quorumlab.tasks.monitoring.exporters import expect_trace_exporter
 from quorumlab.tasks.monitoring.profilers import expect_profiler
-from quorumlab.tasks.name import NamedPlan, name_plan
-from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.stages.name import NamedPlan, name_plan
+from quorumlab.tasks.stages.plan import plan_experiment
 
 if TYPE_CHECKING:
     from quorumlab.flows.slurm.jobs import Job
@@ -286,7 +286,9 @@ def _run_here(named: NamedPlan, terminal: Terminal) -> None:
         begin_server(config.workspace)
         with terminal.console.status("starting Prefect"):
             use_server(terminal.warn)
-            import_module("quorumlab.flows.flow_run")  # Prefect then adds its log handlers
+            import_module(
+                "quorumlab.flows.launching.flow_run"
+            )  # Prefect then adds its log handlers
             quiet_prefect_console()
     with _cleaning_if_asked(config, terminal), terminal.display:
         if not named.is_complete:
@@ -297,7 +299,7 @@ def _run_here(named: NamedPlan, terminal: Terminal) -> None:
             run_named(named, listener=terminal)
             return
         terminal.stage("starting Prefect")
-        from quorumlab.flows.flow_run import run_named_as_flow
+        from quorumlab.flows.launching.flow_run import run_named_as_flow
 
         run_named_as_flow(named, terminal)
 

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from quorumlab.flows.job_choice import is_for_slurm
+from quorumlab.flows.slurm.job_choice import is_for_slurm
 from quorumlab.flows.stored.lost_tables import runs_with_lost_tables
 from quorumlab.flows.stored.plan import stored_plan
 from quorumlab.sim_core.ledger.access import opened
@@ -35,7 +35,7 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.tasks.plan import renewed
+from quorumlab.tasks.stages.plan import renewed
 
 
 def for_this_release(

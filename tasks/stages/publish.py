@@ -24,7 +24,7 @@ from quorumlab.tasks.mlflow.store.client import patiently
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.report.result_folder import VERDICT
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs, steps_source
+from quorumlab.tasks.stages.write_results import GeneratedFiles, add_mlflow_runs, steps_source
 
 
 def publish_ahead(session: Session, outcome: Outcome, publisher: Messenger) -> None:

@@ -29,7 +29,7 @@ from quorumlab.tasks.processes.fork_servers import (
 )
 
 OF_WORKERS = ("quorumlab.tasks.executors.worker_process",)
-OF_THE_COMMAND = ("quorumlab.flows.assembly.compose", "quorumlab.flows.launch")
+OF_THE_COMMAND = ("quorumlab.flows.assembly.compose", "quorumlab.flows.launching.launch")
 OF_HELPERS = ("pandas", "pyarrow.parquet", "scipy.special")
 DECISIVE = ("workspace", "executor", "orchestrator", "output", "validation")
 """The settings that `start_services` reads."""

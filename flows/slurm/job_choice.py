@@ -1,4 +1,4 @@
-"""Say whether an experiment becomes a SLURM job, without importing the package `slurm`."""
+"""Say whether an experiment becomes a SLURM job. Every experiment imports this module."""
 
 from __future__ import annotations
 

@@ -54,7 +54,6 @@ from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result
 from quorumlab.tasks.monitoring.logs import Log
-from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect import stages as prefect_tasks
 from quorumlab.tasks.prefect.answer_artifact import clear_page
@@ -63,6 +62,7 @@ from quorumlab.tasks.prefect.flow_run_states import FLOW, mark_flow_run
 from quorumlab.tasks.prefect.progress_artifact import ProgressArtifact
 from quorumlab.tasks.prefect.stages import BothLogs
 from quorumlab.tasks.session import LOG, REPORT, ProgressListener
+from quorumlab.tasks.stages.name import NamedPlan
 
 MAX_RECORD_BYTES = 400_000
 """The size limit for a flow run's parameters. By default, Prefect refuses more than 512 KiB."""

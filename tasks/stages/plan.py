@@ -1,6 +1,6 @@
 """The stage `plan`: turn a configuration and its points into runs.
 
-A command computes the plan before its flow starts (`flows/launch.py`), so that mistakes are
+A command computes the plan before its flow starts (`flows/launching/launch.py`), so that mistakes are
 reported before Prefect starts. The flow's task `plan` then only passes that plan on. The task is
 kept because other programs look it up by name.
 """

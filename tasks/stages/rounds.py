@@ -32,8 +32,8 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import similar_names
-from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.stages.register import write_plan
 
 
 def expect_no_misspelt_metric(session: Session) -> None:
