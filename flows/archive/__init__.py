@@ -15,7 +15,7 @@ runs need a left-out file, that file is called *missing*. The reviewer can then 
 results, but cannot repeat those runs.
 
 `quorumlab archive` (`flows/archive/packing.py`) takes the following steps. `staging.py`
-coordinates steps 1 to 5.
+coordinates steps 1 to 5. The modules of steps 1 to 4 and of step 7 are in `contents/`.
 
 1. `needs.py` decides which files of each version the runs need, based on the files that the runs
    were observed to use.

@@ -20,11 +20,11 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.archive import container
-from quorumlab.flows.archive.choices import Choices
 from quorumlab.flows.archive.container import PROJECT, WORKSPACE, Manifest
+from quorumlab.flows.archive.contents.choices import Choices
+from quorumlab.flows.archive.contents.privacy import LocalPaths, is_secret
 from quorumlab.flows.archive.description import describe
 from quorumlab.flows.archive.environment import conflicts_among, requirements_of, unpinned_in
-from quorumlab.flows.archive.privacy import LocalPaths, is_secret
 from quorumlab.flows.archive.staging import stage
 from quorumlab.flows.experiment import report_experiment
 from quorumlab.flows.stored.settings import stored_config

@@ -31,10 +31,10 @@ from typing import Any
 from pathspec import GitIgnoreSpec
 
 from quorumlab.flows.archive.container import WORKSPACE
-from quorumlab.flows.archive.names import Names
-from quorumlab.flows.archive.needs import Needs
-from quorumlab.flows.archive.privacy import is_secret
-from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
+from quorumlab.flows.archive.contents.names import Names
+from quorumlab.flows.archive.contents.needs import Needs
+from quorumlab.flows.archive.contents.privacy import is_secret
+from quorumlab.flows.archive.contents.project import CONFIDENTIAL, ProjectFiles
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
 from quorumlab.sim_core.system.folders.workspace import write_whole

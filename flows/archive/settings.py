@@ -16,7 +16,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from quorumlab.flows.archive.container import WORKSPACE
-from quorumlab.flows.archive.project import ProjectFiles
+from quorumlab.flows.archive.contents.project import ProjectFiles
 from quorumlab.flows.archive.records import Records
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.row_checks import readable_config

@@ -11,17 +11,17 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from quorumlab.flows.archive.choices import Choices
 from quorumlab.flows.archive.container import WORKSPACE
-from quorumlab.flows.archive.listing import contents_in_words, doubts_in_words
-from quorumlab.flows.archive.names import Names
-from quorumlab.flows.archive.needs import needs_of, texts_in
-from quorumlab.flows.archive.outputs import copy_run_files, files_of_runs, publishable
-from quorumlab.flows.archive.privacy import LocalPaths
-from quorumlab.flows.archive.project import ProjectFiles
+from quorumlab.flows.archive.contents.choices import Choices
+from quorumlab.flows.archive.contents.listing import contents_in_words, doubts_in_words
+from quorumlab.flows.archive.contents.names import Names
+from quorumlab.flows.archive.contents.needs import needs_of, texts_in
+from quorumlab.flows.archive.contents.outputs import copy_run_files, files_of_runs, publishable
+from quorumlab.flows.archive.contents.privacy import LocalPaths
+from quorumlab.flows.archive.contents.project import ProjectFiles
+from quorumlab.flows.archive.contents.tables import withheld_tables
 from quorumlab.flows.archive.records import Records
 from quorumlab.flows.archive.settings import add_named_files, named_files, portable
-from quorumlab.flows.archive.tables import withheld_tables
 from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment

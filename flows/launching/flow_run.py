@@ -36,9 +36,9 @@ from prefect.utilities.annotations import opaque
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_named
 from quorumlab.flows.services.experiment_pages import experiment_pages
-from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
-from quorumlab.flows.services.prefect_server import expect_server, is_temporary, logged_in
+from quorumlab.flows.services.prefect.heartbeats import heartbeats
+from quorumlab.flows.services.prefect.server import expect_server, is_temporary, logged_in
 from quorumlab.sim_core.errors import (
     PrefectLost,
     PrefectUnreachable,

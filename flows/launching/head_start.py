@@ -65,7 +65,7 @@ def start_services(values: Mapping[str, Any]) -> None:
             with importing_for_children():
                 _import(OF_HELPERS)
         return
-    from quorumlab.flows.services.prefect_server import build_server
+    from quorumlab.flows.services.prefect.server import build_server
     from quorumlab.tasks.validation.ledger_rules import VALIDATOR
 
     workspace = Path(str(values.get("workspace")))

@@ -43,7 +43,7 @@ from quorumlab.flows.experiment import report_experiment, run_named
 from quorumlab.flows.launching.earlier_release import for_this_release
 from quorumlab.flows.launching.head_start import DECISIVE, start_services
 from quorumlab.flows.services.mlflow_pages import store_passed_over
-from quorumlab.flows.services.prefect_server import begin_server, use_server
+from quorumlab.flows.services.prefect.server import begin_server, use_server
 from quorumlab.flows.slurm.job_choice import is_for_slurm
 from quorumlab.flows.stored.failed_extension import ExtensionFailed
 from quorumlab.flows.stored.lost_tables import runs_with_lost_tables

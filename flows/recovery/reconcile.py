@@ -33,7 +33,7 @@ from quorumlab.flows.recovery.resume import (
     launch_experiment,
     resume_experiment,
 )
-from quorumlab.flows.services.prefect_server import expect_server, use_server
+from quorumlab.flows.services.prefect.server import expect_server, use_server
 from quorumlab.flows.slurm.jobs import active_jobs
 from quorumlab.flows.stored.clean_up import print_note
 from quorumlab.flows.stored.settings import stored_experiment

@@ -13,19 +13,12 @@ every user of a machine can connect to localhost, and both services execute the 
 submitted to them. MLflow and the dashboard show results, and need the same password as Prefect.
 Later commands find the services through `tasks/services/service_processes.py`.
 
-    start_stop.py           `up` and `down`: the order in which services start
-    login_gate.py           the login of MLflow and the dashboard
-    mlflow_server.py        MLflow's server, behind that login
-    ray_service.py          keeps the shared Ray running
-    register.py             registers quorumlab's deployments and the project's deployments
-    project_deployments.py  finds and checks the project's deployments
-    schedules.py            sets the schedules of prefect.yaml, and keeps those from Prefect's UI
-    plain_forms.py          simplifies the forms of quorumlab's deployments
-    missed_runs.py          skips scheduled flow runs that were due while the services were down
-    heartbeats.py           lets the server notice a flow run whose process has died
-    prefect_server.py       chooses the Prefect server for a command
-    temporary_server.py     the process of a temporary Prefect server
-    prefect_database.py     the database of Prefect's server
-    server_process.py       makes Prefect's server wait for SQLite's write lock
-    mlflow_pages.py         links to an experiment's pages in MLflow
+    start_stop.py        `up` and `down`: the order in which services start
+    prefect/             Prefect's server
+    register.py          registers quorumlab's deployments and the project's, with `registration/`
+    login_gate.py        the login of MLflow and the dashboard
+    mlflow_server.py     MLflow's server, behind that login
+    ray_service.py       keeps the shared Ray running
+    mlflow_pages.py      links to an experiment's pages in MLflow
+    experiment_pages.py  links to an experiment in the dashboard and in Prefect
 """

@@ -31,16 +31,16 @@ from typer import BadParameter, Option
 from quorumlab.flows.config.compose.merge import initialized, unresolved
 from quorumlab.flows.config.files.choices import registered_models
 from quorumlab.flows.config.parse.hydra_errors import explained
-from quorumlab.flows.services.heartbeats import register_crash_detection
-from quorumlab.flows.services.missed_runs import skip_missed_runs
-from quorumlab.flows.services.plain_forms import deployments_in, simplify_forms
-from quorumlab.flows.services.project_deployments import (
+from quorumlab.flows.services.prefect.heartbeats import register_crash_detection
+from quorumlab.flows.services.registration.missed_runs import skip_missed_runs
+from quorumlab.flows.services.registration.plain_forms import deployments_in, simplify_forms
+from quorumlab.flows.services.registration.project_deployments import (
     FILE,
     Deployment,
     project_deployments,
     read_prefect_yaml,
 )
-from quorumlab.flows.services.schedules import (
+from quorumlab.flows.services.registration.schedules import (
     Timetable,
     describe_active,
     describe_differences,

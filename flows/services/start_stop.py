@@ -37,8 +37,8 @@ from rich.console import Console
 
 from quorumlab.flows.environment import expect_usable_by_prefect, prepare_environment
 from quorumlab.flows.services.login_gate import VARIABLE
-from quorumlab.flows.services.prefect_database import DATABASE_URL, prepare_database
-from quorumlab.flows.services.prefect_server import access_settings
+from quorumlab.flows.services.prefect.database import DATABASE_URL, prepare_database
+from quorumlab.flows.services.prefect.server import access_settings
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
@@ -326,7 +326,7 @@ def _programs(
     # worker on the machine.
     if not is_writable(f"{tempfile.gettempdir()}/runner_storage"):
         worker["TMPDIR"] = str(private_folder())
-    start = ["quorumlab.flows.services.server_process", "--host"]
+    start = ["quorumlab.flows.services.prefect.server_process", "--host"]
     pool = f"prefect worker start --pool {POOL} --type process --with-healthcheck".split()
     mlflow = ["quorumlab.flows.services.mlflow_server", str(folder), port[MLFLOW]]
     return {

@@ -15,19 +15,25 @@ from rich.table import Column, Table
 
 from quorumlab.flows.speed.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.speed.benchmarks.reports import expect_writable
-from quorumlab.flows.speed.differences import differences, expect_own_files, other_settings
-from quorumlab.flows.speed.remarks import on_outside_files, on_warm_up
-from quorumlab.flows.speed.reports import Row, comparison_row, model_report, timing_row
-from quorumlab.flows.speed.subjects import Compose, Reference, find_reference, plan_of, subjects_of
-from quorumlab.flows.speed.turns import Show, take_turns
-from quorumlab.flows.speed.versions import (
+from quorumlab.flows.speed.timing.differences import differences, expect_own_files, other_settings
+from quorumlab.flows.speed.timing.remarks import on_outside_files, on_warm_up
+from quorumlab.flows.speed.timing.reports import Row, comparison_row, model_report, timing_row
+from quorumlab.flows.speed.timing.subjects import (
+    Compose,
+    Reference,
+    find_reference,
+    plan_of,
+    subjects_of,
+)
+from quorumlab.flows.speed.timing.turns import Show, take_turns
+from quorumlab.flows.speed.timing.versions import (
     Rule,
     Sameness,
     Speed,
     compare_results,
     compare_speed,
 )
-from quorumlab.flows.speed.words import seconds_in_words
+from quorumlab.flows.speed.timing.words import seconds_in_words
 from quorumlab.flows.terminal.activity import say_what_is_shared, showing_activity
 from quorumlab.sim_core.answers.speed import change_in_words, growth_in_words
 from quorumlab.sim_core.errors import UserError

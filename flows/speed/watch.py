@@ -27,13 +27,13 @@ from pathlib import Path
 import numpy as np
 
 from quorumlab.flows.speed.benchmarks.publishing import keep_report, publish_report
-from quorumlab.flows.speed.budget import Budget, OutOfTime, seconds_for_timing
-from quorumlab.flows.speed.differences import expect_own_files
 from quorumlab.flows.speed.profiling.files import profile_files
 from quorumlab.flows.speed.profiling.profile import profile_of
-from quorumlab.flows.speed.reports import Row, comparison_row, model_report
-from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
-from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed
+from quorumlab.flows.speed.timing.budget import Budget, OutOfTime, seconds_for_timing
+from quorumlab.flows.speed.timing.differences import expect_own_files
+from quorumlab.flows.speed.timing.reports import Row, comparison_row, model_report
+from quorumlab.flows.speed.timing.subjects import Compose, plan_of, stored_reference, subjects_of
+from quorumlab.flows.speed.timing.versions import MIN_PAIRS, Rule, compare_speed
 from quorumlab.sim_core.answers.speed import change_in_words
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.inference.changes.speed import ALPHA, Verdict

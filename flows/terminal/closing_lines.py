@@ -12,7 +12,7 @@ from rich.markup import escape
 
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
-from quorumlab.flows.services.prefect_server import is_temporary
+from quorumlab.flows.services.prefect.server import is_temporary
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.progress import kept_in_words, run_counts
 from quorumlab.sim_core.methods.choice import method_of

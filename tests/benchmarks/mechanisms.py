@@ -56,13 +56,15 @@ MECHANISMS = {
         TINY,
         {
             "tasks/mlflow/store/database.py": NO_TEMPLATE,
-            "flows/services/prefect_database.py": NO_TEMPLATE,
+            "flows/services/prefect/database.py": NO_TEMPLATE,
             "sim_core/system/folders/database_templates.py": ("cache_folder() /", "Path.cwd() /"),
         },
     ),
     "garbage": Mechanism(
         TINY,
-        dict.fromkeys(("flows/environment.py", "flows/services/temporary_server.py"), NO_THRESHOLD)
+        dict.fromkeys(
+            ("flows/environment.py", "flows/services/prefect/temporary_server.py"), NO_THRESHOLD
+        )
         | {"tasks/mlflow/publisher.py": NO_THRESHOLD},
     ),
 }

@@ -22,7 +22,7 @@ from quorumlab.flows.cli.options import (
 from quorumlab.sim_core.errors import UserError
 
 if TYPE_CHECKING:
-    from quorumlab.flows.speed.subjects import Compose, Composed
+    from quorumlab.flows.speed.timing.subjects import Compose, Composed
 
 NOT_FOR_MODELS = {
     "--baseline": "Use --against REVISION or --against EXPERIMENT, which times the two versions alternately",
@@ -132,7 +132,7 @@ def benchmark(
         )
     elif is_user_model:
         from quorumlab.flows.speed.model_benchmark import benchmark_model
-        from quorumlab.flows.speed.versions import Rule
+        from quorumlab.flows.speed.timing.versions import Rule
 
         built_in_options = {
             "--baseline": baseline,

@@ -44,7 +44,7 @@ from itertools import pairwise
 from pathlib import Path
 from types import ModuleType
 
-from quorumlab.flows.archive.privacy import is_secret
+from quorumlab.flows.archive.contents.privacy import is_secret
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.copying.definitions import Definitions, refusing
 from quorumlab.flows.python.copying.draft import Draft

@@ -17,9 +17,9 @@ from quorumlab.flows.speed.benchmarks.measuring import new_report
 from quorumlab.flows.speed.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.speed.profiling.files import profile_files, show_profile
 from quorumlab.flows.speed.profiling.profile import Profile, profile_of
-from quorumlab.flows.speed.remarks import on_outside_files
-from quorumlab.flows.speed.reports import model_report, timing_row
-from quorumlab.flows.speed.subjects import subjects_of
+from quorumlab.flows.speed.timing.remarks import on_outside_files
+from quorumlab.flows.speed.timing.reports import model_report, timing_row
+from quorumlab.flows.speed.timing.subjects import subjects_of
 from quorumlab.flows.terminal.activity import say_what_is_shared, showing_activity
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.methods.choice import first_plan

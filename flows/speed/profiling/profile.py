@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from statistics import median
 
-from quorumlab.flows.speed.remarks import on_warm_up
-from quorumlab.flows.speed.turns import Show, take_turns
-from quorumlab.flows.speed.words import bytes_in_words, percent, seconds_in_words
+from quorumlab.flows.speed.timing.remarks import on_warm_up
+from quorumlab.flows.speed.timing.turns import Show, take_turns
+from quorumlab.flows.speed.timing.words import bytes_in_words, percent, seconds_in_words
 from quorumlab.sim_core.user_models.timing.findings import stacks
 from quorumlab.sim_core.user_models.timing.findings.stacks import Share
 from quorumlab.sim_core.user_models.timing.findings.timings import Timing, Turns

@@ -4,7 +4,7 @@
 today's project, and then lets an `Earlier` exchange the files. All later steps work as always, and the
 user's folder is never touched.
 
-The earlier version is composed anew with the command's overrides (`flows/speed/subjects.py`). Stored
+The earlier version is composed anew with the command's overrides (`flows/speed/timing/subjects.py`). Stored
 settings cannot tell a given value from a default, and a changed default is a change of the model.
 """
 

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorumlab.flows.environment import SETTINGS
-from quorumlab.flows.services.prefect_database import provide_database
+from quorumlab.flows.services.prefect.database import provide_database
 from tests.benchmarks.programs.everyday import SHAPES
 from tests.benchmarks.programs.shapes import scaled
 

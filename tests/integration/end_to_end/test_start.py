@@ -49,7 +49,7 @@ def note(*facts):
 def before_fork(command=os.getpid()):
     if os.getpid() == command:
         files = [os.path.realpath(f"/proc/self/fd/{{n}}") for n in os.listdir("/proc/self/fd")]
-        server = sys.modules.get("quorumlab.flows.services.prefect_server")
+        server = sys.modules.get("quorumlab.flows.services.prefect.server")
         has_password = bool(server and server._own)
         has_model = "quorumlab.sim_core.user_models.process.pool" in sys.modules and bool(
             sys.modules["quorumlab.sim_core.user_models.process.pool"]._loaded_models

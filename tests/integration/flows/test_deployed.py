@@ -22,7 +22,7 @@ from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.files.search_path import CONF
 from quorumlab.flows.maintenance import benchmark, canary, reconcile
 from quorumlab.flows.prefect_flow import experiment
-from quorumlab.flows.services.plain_forms import plain_form
+from quorumlab.flows.services.registration.plain_forms import plain_form
 from quorumlab.flows.sweep import compare, quickstart, sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened

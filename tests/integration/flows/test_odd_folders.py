@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy
 
 from quorumlab.flows.assembly.callers_mlflow import _absolute
-from quorumlab.flows.services.prefect_database import database_of, file_of
+from quorumlab.flows.services.prefect.database import database_of, file_of
 from quorumlab.sim_core.ledger.database.sqlite_urls import sqlite_url
 from tests.support.commands.program import Program
 from tests.support.commands.projects import attempt, ran, write

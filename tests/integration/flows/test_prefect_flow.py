@@ -14,7 +14,7 @@ from prefect.runtime import flow_run
 from prefect.settings import PREFECT_API_SSL_CERT_FILE, PREFECT_API_URL, temporary_settings
 
 import quorumlab
-from quorumlab.flows.services.prefect_server import expect_server
+from quorumlab.flows.services.prefect.server import expect_server
 from quorumlab.sim_core.errors import PrefectUnreachable, RunFailed
 from tests.support.services.receivers import Receiver
 

@@ -13,8 +13,8 @@ import pytest
 from prefect.settings import get_current_settings
 
 from quorumlab.flows.environment import prepare_environment
-from quorumlab.flows.services import prefect_server
-from quorumlab.flows.services.prefect_server import begin_server, logged_in, use_server
+from quorumlab.flows.services.prefect import server as prefect_server
+from quorumlab.flows.services.prefect.server import begin_server, logged_in, use_server
 from tests.support.commands.children import command_after, is_child
 from tests.support.commands.program import Program, call_prefect, is_stopped
 
@@ -58,7 +58,9 @@ def test_temporary_server_refuses_others_and_ends_with_a_killed_command(
     command = psutil.Process(process.pid)
     program.wait_for(process, lambda: is_stopped(process))
     servers = command.children(recursive=True)
-    (server,) = (p for p in servers if is_child(p, "quorumlab.flows.services.temporary_server"))
+    (server,) = (
+        p for p in servers if is_child(p, "quorumlab.flows.services.prefect.temporary_server")
+    )
     expect_closed(server)
     command.kill()
     assert psutil.wait_procs(servers, timeout=60)[1] == []

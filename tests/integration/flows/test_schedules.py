@@ -11,8 +11,9 @@ from prefect.client.schemas.actions import WorkPoolCreate
 from prefect.client.schemas.filters import DeploymentFilter
 from prefect.client.schemas.schedules import CronSchedule
 
-from quorumlab.flows.services import register, schedules
-from quorumlab.flows.services.plain_forms import deployments_in
+from quorumlab.flows.services import register
+from quorumlab.flows.services.registration import schedules
+from quorumlab.flows.services.registration.plain_forms import deployments_in
 from tests.support.commands.program import call_prefect
 
 ENTRY = {"name": "night", "entrypoint": "own.py:own", "work_pool": {"name": register.POOL}}

@@ -20,8 +20,8 @@ from quorumlab.flows.launching.flow_run import run_named_as_flow
 from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.recovery.reconcile import reconcile_workspace
 from quorumlab.flows.services import register
-from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
-from quorumlab.flows.services.missed_runs import skip_missed_runs
+from quorumlab.flows.services.prefect.heartbeats import AUTOMATION, register_crash_detection
+from quorumlab.flows.services.registration.missed_runs import skip_missed_runs
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.folders.workspace_identity import provide_identity

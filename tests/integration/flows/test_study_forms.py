@@ -14,8 +14,8 @@ from quorumlab.flows.deployed import form_fields
 from quorumlab.flows.deployed.experiment_steps import compose_for_worker
 from quorumlab.flows.deployed.model_form import model_form
 from quorumlab.flows.deployed.study_form import study_form
-from quorumlab.flows.services.plain_forms import deployments_in
 from quorumlab.flows.services.register import register_deployments
+from quorumlab.flows.services.registration.plain_forms import deployments_in
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.user_models.reuse import frozen

@@ -9,7 +9,7 @@ from prefect.runtime import flow_run
 from prefect.settings import PREFECT_API_URL, temporary_settings
 from prefect.states import Running
 
-from quorumlab.flows.services import heartbeats
+from quorumlab.flows.services.prefect import heartbeats
 
 
 def test_only_the_silent_flow_run_crashes(prefect_api, monkeypatch):

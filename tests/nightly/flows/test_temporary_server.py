@@ -31,7 +31,7 @@ run("executor=ray_local")
 run("executor=inline", "parameters.x=2")
 (server,) = (
     child for child in psutil.Process().children()
-    if {"uvicorn", "quorumlab.flows.services.temporary_server"} & set(child.cmdline())
+    if {"uvicorn", "quorumlab.flows.services.prefect.temporary_server"} & set(child.cmdline())
 )
 
 from prefect import flow

@@ -19,7 +19,7 @@ import httpx
 import psutil
 import psycopg
 
-from quorumlab.flows.services.prefect_database import provide_database
+from quorumlab.flows.services.prefect.database import provide_database
 from tests.support.commands.warm import COMMAND, start_process
 from tests.support.services.ports import free_port
 
@@ -46,7 +46,7 @@ class PrefectServer:
         """Start or restart the server and wait until it responds."""
         # As `up` does: migrating takes as long as the rest.
         provide_database(self.folder / "prefect.db")
-        module = "quorumlab.flows.services.server_process"
+        module = "quorumlab.flows.services.prefect.server_process"
         argv = ["-P", "-m", module, "--host", "127.0.0.1", "--port", str(self.port), "--no-ui"]
         environment = {
             "PREFECT_HOME": str(self.folder),

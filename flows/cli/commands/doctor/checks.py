@@ -21,8 +21,8 @@ from rich.markup import escape
 from rich.table import Table
 
 from quorumlab.flows.environment import expect_usable_by_prefect
-from quorumlab.flows.services.prefect_database import provide_database
-from quorumlab.flows.services.prefect_server import TemporaryServer
+from quorumlab.flows.services.prefect.database import provide_database
+from quorumlab.flows.services.prefect.server import TemporaryServer
 from quorumlab.flows.stored.clean_up import MEGABYTE, unfinished_files
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.errors import (

@@ -5,7 +5,10 @@ from pathlib import Path
 import pytest
 
 from quorumlab import UserError
-from quorumlab.flows.services.project_deployments import project_deployments, read_prefect_yaml
+from quorumlab.flows.services.registration.project_deployments import (
+    project_deployments,
+    read_prefect_yaml,
+)
 from quorumlab.tasks.services.service_processes import password_of
 from tests.support.commands.projects import write
 

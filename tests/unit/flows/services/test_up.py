@@ -8,7 +8,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from quorumlab.flows.services.prefect_server import begin_server, is_temporary, use_server
+from quorumlab.flows.services.prefect.server import begin_server, is_temporary, use_server
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.services.service_processes import (
     PREFECT,

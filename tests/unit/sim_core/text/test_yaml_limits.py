@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from quorumlab.flows.config.compose.interpolations import refuse_large_interpolations
-from quorumlab.flows.services.project_deployments import read_prefect_yaml
+from quorumlab.flows.services.registration.project_deployments import read_prefect_yaml
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text import yaml_limits
 

@@ -32,7 +32,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from quorumlab.flows.environment import SETTINGS, api_url, expect_usable_by_prefect, is_in_flow
-from quorumlab.flows.services.prefect_database import (
+from quorumlab.flows.services.prefect.database import (
     DATABASE_URL,
     DRIVER,
     database_of,
@@ -55,7 +55,7 @@ from quorumlab.tasks.services.service_processes import (
     use_services,
 )
 
-PROGRAM = "quorumlab.flows.services.temporary_server"
+PROGRAM = "quorumlab.flows.services.prefect.temporary_server"
 OF_USERS = ("flow", "configuration", "variable", "block_document", "automation")
 """Tables that are empty until a database is used."""
 START_SECONDS = 180.0

@@ -25,8 +25,8 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from quorumlab.flows.speed.budget import OutOfTime
-from quorumlab.flows.speed.turns import Show, take_turns
+from quorumlab.flows.speed.timing.budget import OutOfTime
+from quorumlab.flows.speed.timing.turns import Show, take_turns
 from quorumlab.sim_core.inference.changes.speed import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
 from quorumlab.sim_core.model_interface.simulation import Progress

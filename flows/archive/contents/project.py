@@ -37,10 +37,10 @@ from pathlib import Path
 
 from pathspec import GitIgnoreSpec
 
-from quorumlab.flows.archive.choices import Choices
 from quorumlab.flows.archive.container import PROJECT, WORKSPACE, is_allowed
-from quorumlab.flows.archive.needs import UNUSED, Needs
-from quorumlab.flows.archive.privacy import LocalPaths, is_secret
+from quorumlab.flows.archive.contents.choices import Choices
+from quorumlab.flows.archive.contents.needs import UNUSED, Needs
+from quorumlab.flows.archive.contents.privacy import LocalPaths, is_secret
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.system.folders.workspace import write_whole

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from statistics import median
 
-from quorumlab.flows.speed.words import seconds_in_words
+from quorumlab.flows.speed.timing.words import seconds_in_words
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.timing.findings.timings import Timing
 from quorumlab.sim_core.user_models.timing.subject import Subject

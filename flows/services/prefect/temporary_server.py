@@ -33,7 +33,7 @@ def main() -> None:
     from prefect.server.api.server import create_app
     from prefect.settings import temporary_settings
 
-    from quorumlab.flows.services.server_process import wait_while_busy
+    from quorumlab.flows.services.prefect.server_process import wait_while_busy
 
     wait_while_busy()
     application = create_app(final=True)

@@ -16,10 +16,10 @@ from pathlib import PurePosixPath
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from quorumlab.flows.archive.names import Names
-from quorumlab.flows.archive.outputs import COPIED, RunFile
-from quorumlab.flows.archive.privacy import is_secret
-from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
+from quorumlab.flows.archive.contents.names import Names
+from quorumlab.flows.archive.contents.outputs import COPIED, RunFile
+from quorumlab.flows.archive.contents.privacy import is_secret
+from quorumlab.flows.archive.contents.project import CONFIDENTIAL, ProjectFiles
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.small_files import StoredFile

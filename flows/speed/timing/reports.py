@@ -11,7 +11,7 @@ from typing import Any
 
 from quorumlab.flows.speed.benchmarks.measuring import new_report, statistics
 from quorumlab.flows.speed.benchmarks.samples import Reading
-from quorumlab.flows.speed.versions import Speed
+from quorumlab.flows.speed.timing.versions import Speed
 from quorumlab.sim_core.user_models.settings.external import name_of
 from quorumlab.sim_core.user_models.timing.findings.timings import Timing
 from quorumlab.sim_core.user_models.timing.subject import Subject

@@ -1,6 +1,6 @@
 """`prefect server start`, with transactions that wait while its SQLite file is busy.
 
-python -m quorumlab.flows.services.server_process [OPTIONS]
+python -m quorumlab.flows.services.prefect.server_process [OPTIONS]
 
 Every transaction takes SQLite's write lock when it begins. Taking the lock later would not work:
 SQLite does not let a transaction wait for that lock once it has read data, and Prefect's

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 
-from quorumlab.flows.archive.names import Names
-from quorumlab.flows.archive.needs import UNTRACKED, UNUSED, Needs
-from quorumlab.flows.archive.project import EXCLUDED, ProjectFiles
+from quorumlab.flows.archive.contents.names import Names
+from quorumlab.flows.archive.contents.needs import UNTRACKED, UNUSED, Needs
+from quorumlab.flows.archive.contents.project import EXCLUDED, ProjectFiles
 from quorumlab.sim_core.text.messages import listed
 
 

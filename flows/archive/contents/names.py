@@ -31,8 +31,8 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import PurePosixPath
 
-from quorumlab.flows.archive.needs import Needs
-from quorumlab.flows.archive.project import ProjectFiles
+from quorumlab.flows.archive.contents.needs import Needs
+from quorumlab.flows.archive.contents.project import ProjectFiles
 from quorumlab.sim_core.versions.version import Kind
 
 WORD = r"[\w.-]*\w"

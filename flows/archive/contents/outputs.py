@@ -18,10 +18,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.flows.archive.container import WORKSPACE
-from quorumlab.flows.archive.names import Names
-from quorumlab.flows.archive.needs import UNUSED, Needs
-from quorumlab.flows.archive.privacy import is_secret
-from quorumlab.flows.archive.project import CONFIDENTIAL, EXCLUDED, ProjectFiles
+from quorumlab.flows.archive.contents.names import Names
+from quorumlab.flows.archive.contents.needs import UNUSED, Needs
+from quorumlab.flows.archive.contents.privacy import is_secret
+from quorumlab.flows.archive.contents.project import CONFIDENTIAL, EXCLUDED, ProjectFiles
 from quorumlab.sim_core.model_interface.outputs import WRITTEN
 from quorumlab.sim_core.runs.run_files import PRINTED, RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow

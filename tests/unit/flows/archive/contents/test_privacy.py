@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorumlab.flows.archive.privacy import is_secret
+from quorumlab.flows.archive.contents.privacy import is_secret
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,8 @@
+"""Prefect's server, both that of `quorumlab up` and the temporary one of a command.
+
+server.py            chooses the server for a command
+temporary_server.py  the process of a temporary server
+server_process.py    makes the server wait for SQLite's write lock
+database.py          the server's database
+heartbeats.py        lets the server notice a flow run whose process has died
+"""
