@@ -53,7 +53,7 @@ from quorumlab.tasks.mlflow.live.updates import LiveUpdates
 from quorumlab.tasks.mlflow.messenger import ending_left_runs
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
-from quorumlab.tasks.report.figure_functions import FUNCTIONS
+from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
 from quorumlab.tasks.stages.compare import compare_points
 from quorumlab.tasks.stages.name import NamedPlan

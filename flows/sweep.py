@@ -43,7 +43,7 @@ from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.ledger.access import experiment_called, opened
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs
 from quorumlab.tasks.prefect.artifacts import verdict_rows
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 
 @flow(name="quickstart", persist_result=False)

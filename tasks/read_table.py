@@ -163,7 +163,7 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
     import pandas as pd
 
     from quorumlab.sim_core.tables.cells import cells_of_frame
-    from quorumlab.tasks.mlflow.completion import is_live
+    from quorumlab.tasks.mlflow.published.completion import is_live
 
     runs = [
         run
@@ -189,8 +189,8 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
 
 def _params_and_metrics(run: Any) -> tuple[dict[str, str], dict[str, float]]:
     """Return a run's parameters and metrics, except those that quorumlab adds for MLflow's UI."""
-    from quorumlab.tasks.mlflow.additions import lasting_metrics
     from quorumlab.tasks.mlflow.contents.names import published_results, published_settings
+    from quorumlab.tasks.mlflow.published.additions import lasting_metrics
 
     metrics = lasting_metrics(run)
     if "quorumlab.kind" not in run.data.tags:

@@ -15,7 +15,7 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.monitoring.issues import SEVERITIES
 from quorumlab.tasks.monitoring.sampling import read_issues
 from quorumlab.tasks.monitoring.utilisation import LITTLE
-from quorumlab.tasks.report.json_files import reading_json
+from quorumlab.tasks.report.files.json_files import reading_json
 from quorumlab.tasks.services.service_processes import read_services
 
 MAX_EXPERIMENTS = 50

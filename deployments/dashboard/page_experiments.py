@@ -21,7 +21,7 @@ from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import counted
 from quorumlab.sim_core.user_models.settings.external import name_of
 from quorumlab.tasks.history.night_verdict import Status, verdict_of
-from quorumlab.tasks.report.json_files import reading_json
+from quorumlab.tasks.report.files.json_files import reading_json
 
 MAX_SHOWN = 20
 MAX_STATEMENTS = 3

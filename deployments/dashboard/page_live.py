@@ -21,7 +21,7 @@ from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
-from quorumlab.tasks.report.result_folder import PAGE
+from quorumlab.tasks.report.files.result_folder import PAGE
 from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import IN_PREFECT
 

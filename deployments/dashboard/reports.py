@@ -17,7 +17,7 @@ from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.history.night_pages import verdict_in
 from quorumlab.tasks.history.night_verdict import FILE
-from quorumlab.tasks.report.result_folder import PAGE
+from quorumlab.tasks.report.files.result_folder import PAGE
 from quorumlab.tasks.report.so_far import SoFar
 
 MAX_RUNS = 100_000

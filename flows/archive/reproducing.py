@@ -63,8 +63,8 @@ from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import VersionStore, version_of
+from quorumlab.tasks.report.drawing.study_figures import draw_figures
 from quorumlab.tasks.report.origin import origin_of
-from quorumlab.tasks.report.study_figures import draw_figures
 
 REDRAWN = "redrawn"
 MAX_SHOWN = 3

@@ -30,7 +30,7 @@ from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.system.machine.paths import relative_name, with_slashes
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
-from quorumlab.tasks.report.study_figures import inputs_of
+from quorumlab.tasks.report.drawing.study_figures import inputs_of
 
 OF_THE_MACHINE = ("tracking", "executor", "monitoring", "retention", "logging", "profiling")
 """The sections that are reset to their defaults. A reviewer must not publish to the author's

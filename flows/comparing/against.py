@@ -31,10 +31,10 @@ from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.tasks.history.before_and_now import draw_changes
 from quorumlab.tasks.history.changes import changes_since, has_design
-from quorumlab.tasks.report.figure_functions import project_of
+from quorumlab.tasks.report.drawing.figure_functions import project_of
+from quorumlab.tasks.report.drawing.study_figures import StudyFigures
 from quorumlab.tasks.report.origin import origin_of
 from quorumlab.tasks.report.page import ReportData, write_report
-from quorumlab.tasks.report.study_figures import StudyFigures
 
 
 def compare_against(

@@ -73,7 +73,7 @@ from quorumlab.tasks.guards.shared_seeds import expect_own_seeds_ahead
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.history.stored_replicates import has_run_once
-from quorumlab.tasks.mlflow.groups import expect_callers_place
+from quorumlab.tasks.mlflow.published.groups import expect_callers_place
 from quorumlab.tasks.mlflow.store.client import tracking_address
 from quorumlab.tasks.monitoring.exporters import expect_trace_exporter
 from quorumlab.tasks.monitoring.profilers import expect_profiler

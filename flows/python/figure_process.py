@@ -1,4 +1,4 @@
-"""The child process that calls a study's figure functions. See `tasks/report/figure_functions.py`.
+"""The child process that calls a study's figure functions. See `tasks/report/drawing/figure_functions.py`.
 
 It loads the results as a user would, and sends back each figure as soon as it is drawn. For the same picture
 each time, every function starts with the same settings, data frames and random numbers. Without a seed,
@@ -38,7 +38,7 @@ from quorumlab.sim_core.figures.tables.captions import caption_of
 from quorumlab.sim_core.model_process.protocol import is_own_file
 from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.tasks.processes.child_process import from_parent
-from quorumlab.tasks.report.figure_functions import Drawn, Request
+from quorumlab.tasks.report.drawing.figure_functions import Drawn, Request
 
 SLOW_LIBRARIES = ("seaborn", "altair")
 NEEDED_LATER = (

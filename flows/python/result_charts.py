@@ -27,7 +27,7 @@ from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
-from quorumlab.tasks.report.figure_functions import project_of
+from quorumlab.tasks.report.drawing.figure_functions import project_of
 from quorumlab.tasks.report.notebook import notebook_view
 
 if TYPE_CHECKING:
@@ -203,7 +203,7 @@ class ResultCharts:
     def _repr_html_(self) -> str:
         """Return the answer, its chart, the warnings and the main table as HTML."""
         from quorumlab.sim_core.figures.charts.theme import render_chart
-        from quorumlab.tasks.report.study_figures import as_image, draw_tables
+        from quorumlab.tasks.report.drawing.study_figures import as_image, draw_tables
 
         # Displaying results must not run the code of their study, so functions are left out.
         first_chart = None

@@ -13,16 +13,16 @@ from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.mlflow.additions import PARENT
-from quorumlab.tasks.mlflow.completion import KINDS
-from quorumlab.tasks.mlflow.groups import (
+from quorumlab.tasks.mlflow.published.additions import PARENT
+from quorumlab.tasks.mlflow.published.completion import KINDS
+from quorumlab.tasks.mlflow.published.groups import (
     MAX_COMPARED,
     ONLY_TRAINING,
     comparison_page,
     group_name,
     runs_filter,
 )
-from quorumlab.tasks.mlflow.owner import Owner
+from quorumlab.tasks.mlflow.published.owner import Owner
 from quorumlab.tasks.mlflow.store.client import tracking_address
 from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.services.service_tokens import token_for

@@ -54,7 +54,7 @@ from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.version import Version
 from quorumlab.tasks.history.night_verdict import SPEED_FOLDER, Night
 from quorumlab.tasks.read_table import ENDINGS
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 MAX_POINTS = 8
 """The maximum number of timed points. They are spread evenly from the first to the last."""

@@ -56,7 +56,7 @@ from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 from quorumlab.sim_core.versions.private_copy.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 REPORT = "clean-up.json"
 """The file that records the time and result of the last clean-up."""

@@ -27,7 +27,7 @@ from quorumlab.sim_core.system.machine.paths import installed_program
 from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.result_folder import PAGE
+from quorumlab.tasks.report.files.result_folder import PAGE
 from quorumlab.tasks.services.service_processes import MLFLOW, address_of
 from quorumlab.tasks.session import REPORT, Session
 

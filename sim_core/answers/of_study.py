@@ -1,4 +1,4 @@
-"""The figures that a study names. `tasks/report/study_figures.py` draws them, in place of the default charts."""
+"""The figures that a study names. `tasks/report/drawing/study_figures.py` draws them, in place of the default charts."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@
 
 `Results.figure`, `Results.plot` and `quorumlab plot` take the same fields. This module checks what can be
 checked without points. `figures/tables` computes the table of a description, and
-`tasks/report/figure_functions.py` calls a figure that is a function.
+`tasks/report/drawing/figure_functions.py` calls a figure that is a function.
 """
 
 from __future__ import annotations

@@ -22,8 +22,8 @@ from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.figures import Figure
 from quorumlab.tasks.history.changes import Changes
-from quorumlab.tasks.report.figure_functions import Drawn
-from quorumlab.tasks.report.study_figures import draw_tables
+from quorumlab.tasks.report.drawing.figure_functions import Drawn
+from quorumlab.tasks.report.drawing.study_figures import draw_tables
 
 MAX_POINTS = 8
 MAX_PANELS = 4

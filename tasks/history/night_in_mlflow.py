@@ -17,8 +17,8 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.history.night_verdict import FIGURE, SPEED_FOLDER, Night, Status
-from quorumlab.tasks.mlflow.additions import lead_description, rename_run
-from quorumlab.tasks.mlflow.owner import KIND, owner_of
+from quorumlab.tasks.mlflow.published.additions import lead_description, rename_run
+from quorumlab.tasks.mlflow.published.owner import KIND, owner_of
 from quorumlab.tasks.mlflow.store.client import mlflow_client
 
 if TYPE_CHECKING:  # importing them takes seconds

@@ -16,8 +16,8 @@ from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.errors import WorkspaceError
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.history.night_verdict import FIGURE, verdict_of
-from quorumlab.tasks.report.figure_functions import Drawn
-from quorumlab.tasks.report.result_folder import PAGE
+from quorumlab.tasks.report.drawing.figure_functions import Drawn
+from quorumlab.tasks.report.files.result_folder import PAGE
 from quorumlab.tasks.report.templates import template
 
 BETWEEN_MARKS = re.compile(r"(?<=<!--verdict-->).*?(?=<!--/verdict-->)", re.DOTALL)
@@ -36,7 +36,7 @@ def verdict_in(folder: Path) -> str:
     with suppress(
         FileNotFoundError, struct.error
     ):  # no result has moved, or the file is no picture
-        from quorumlab.tasks.report.study_figures import as_image
+        from quorumlab.tasks.report.drawing.study_figures import as_image
 
         image = as_image(Drawn({".png": (folder / FIGURE).read_bytes()}, night.caption), FIGURE)
     table = None

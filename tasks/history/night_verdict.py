@@ -16,7 +16,7 @@ from quorumlab.sim_core.settings.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.escaping import for_markdown, markdown_table
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import listed, shortened
-from quorumlab.tasks.report.result_folder import VERDICT
+from quorumlab.tasks.report.files.result_folder import VERDICT
 
 FILE = VERDICT
 FIGURE = "regression.png"

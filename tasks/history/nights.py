@@ -61,8 +61,8 @@ from quorumlab.tasks.history.night_verdict import (
     Status,
     verdict_of,
 )
-from quorumlab.tasks.report.figure_functions import project_of
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.drawing.figure_functions import project_of
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 
 def dated_names(title: str) -> Iterator[str]:

@@ -17,9 +17,9 @@ Publishing takes these steps. `tasks/stages/publish.py` runs the final publicati
 3. After validation, the driver builds the content of each MLflow run (`contents/`), and sends the
    contents to the publisher (`parcel`).
 4. The module `runs` gets the contents as a `job`, and compares them with the MLflow runs that this
-   workspace has already published in the group (see `owner` and `groups`). It completes live runs
-   (`completion`) and creates the missing runs (`store/`). When it replaces a run, it preserves
-   anything that users added to that run (`additions`).
+   workspace has already published in the group (`published/`). It completes live runs, and creates
+   the missing runs (`store/`). When it replaces a run, it preserves anything that users added to
+   that run.
 5. If the command is killed, it leaves a file behind. The next command uses that file to end the
    killed command's live runs (`reminders`).
 

@@ -37,7 +37,7 @@ from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.store.client import tracking_address
 
 if TYPE_CHECKING:
-    from quorumlab.tasks.mlflow.owner import Owner
+    from quorumlab.tasks.mlflow.published.owner import Owner
 
 PREFIX = "mlflow.running-"
 

@@ -41,7 +41,9 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.records.stored import TABLES
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.temporary import HIDDEN
-from quorumlab.tasks.mlflow.additions import (
+from quorumlab.tasks.mlflow.contents.content import UNFINISHED, WHOLE, Content
+from quorumlab.tasks.mlflow.job import Job, Published, Written
+from quorumlab.tasks.mlflow.published.additions import (
     NAME,
     PARENT,
     additions_to,
@@ -49,9 +51,8 @@ from quorumlab.tasks.mlflow.additions import (
     has_record,
     record_of,
 )
-from quorumlab.tasks.mlflow.completion import LiveRuns, live_tags
-from quorumlab.tasks.mlflow.contents.content import UNFINISHED, WHOLE, Content
-from quorumlab.tasks.mlflow.groups import (
+from quorumlab.tasks.mlflow.published.completion import LiveRuns, live_tags
+from quorumlab.tasks.mlflow.published.groups import (
     MAX_COMPARED,
     SUPERSEDED,
     comparison_page,
@@ -59,9 +60,8 @@ from quorumlab.tasks.mlflow.groups import (
     follow_renames,
     provide_group,
 )
-from quorumlab.tasks.mlflow.job import Job, Published, Written
-from quorumlab.tasks.mlflow.list_names import listed_names, show_names
-from quorumlab.tasks.mlflow.owner import (
+from quorumlab.tasks.mlflow.published.list_names import listed_names, show_names
+from quorumlab.tasks.mlflow.published.owner import (
     CONTENT,
     EXPERIMENT,
     KIND,
@@ -85,7 +85,7 @@ from quorumlab.tasks.mlflow.store.creation import (
     local_folder,
 )
 from quorumlab.tasks.mlflow.store.database import DATABASE, FILES
-from quorumlab.tasks.report.result_folder import DATA_DOCS
+from quorumlab.tasks.report.files.result_folder import DATA_DOCS
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient

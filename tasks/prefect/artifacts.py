@@ -26,9 +26,9 @@ from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_answer
-from quorumlab.tasks.report.figure_functions import Drawn
+from quorumlab.tasks.report.drawing.figure_functions import Drawn
+from quorumlab.tasks.report.drawing.study_figures import captions_in
 from quorumlab.tasks.report.markdown import findings_in_markdown
-from quorumlab.tasks.report.study_figures import captions_in
 from quorumlab.tasks.session import IN_PREFECT, REPORT, Session
 
 LOG = BothLoggers("quorumlab")

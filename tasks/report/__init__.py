@@ -4,12 +4,14 @@ The study's method, such as a sweep or a calibration, has already built the `Fin
 warnings, tables and charts. The modules in this package only format them, so a new kind of study
 needs no change here. The outputs and their modules are:
 
-    report.html                        page, with charts from pictures
+    report.html                        page, with templates/
+    charts and figures                 drawing/
     a notebook's cell                  notebook
     Prefect, MLflow and archives       markdown
     tables and methods for a paper     paper, methods, references
+    the report of the runs so far      so_far
     model, commit and command          origin
-    large JSON files, Parquet tables   json_files, data_sets
+    large JSON files, Parquet tables   files/
 
 For example, `tasks/stages/write_results.py` writes the charts with `write_pictures`, and passes them to
 `write_report`.

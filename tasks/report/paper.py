@@ -15,9 +15,9 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
 from quorumlab.sim_core.text.math_titles import as_latex, as_plain
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
-from quorumlab.tasks.report.result_folder import ResultFolder
 
 if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.figures.charts.theme import Picture

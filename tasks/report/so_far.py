@@ -24,9 +24,13 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.report.figure_functions import Drawn, project_of
+from quorumlab.tasks.report.drawing.figure_functions import Drawn, project_of
+from quorumlab.tasks.report.drawing.study_figures import (
+    StudyFigures,
+    captions_in,
+    draw_descriptions,
+)
 from quorumlab.tasks.report.page import ReportData, report_data, report_page
-from quorumlab.tasks.report.study_figures import StudyFigures, captions_in, draw_descriptions
 
 if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.answers.charts.gallery import Gallery

@@ -22,7 +22,7 @@ from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.store.client import patiently
 from quorumlab.tasks.outcome import Outcome, Publication
-from quorumlab.tasks.report.result_folder import VERDICT
+from quorumlab.tasks.report.files.result_folder import VERDICT
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.stages.write_results import GeneratedFiles, add_mlflow_runs, steps_source
 

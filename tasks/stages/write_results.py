@@ -34,14 +34,14 @@ from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.figure_functions import FUNCTIONS, project_of
-from quorumlab.tasks.report.json_files import reading_json, write_json
+from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, project_of
+from quorumlab.tasks.report.drawing.pictures import DRAWERS, write_pictures
+from quorumlab.tasks.report.drawing.study_figures import RECORD as OF_FIGURES
+from quorumlab.tasks.report.drawing.study_figures import draw_figures
+from quorumlab.tasks.report.files.json_files import reading_json, write_json
+from quorumlab.tasks.report.files.result_folder import PAGE, VERDICT, ResultFolder
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_captions, write_paper
-from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
-from quorumlab.tasks.report.result_folder import PAGE, VERDICT, ResultFolder
-from quorumlab.tasks.report.study_figures import RECORD as OF_FIGURES
-from quorumlab.tasks.report.study_figures import draw_figures
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
@@ -279,7 +279,7 @@ def _write_data_sets(session: Session, outcome: Outcome) -> list[Path]:
     records = outcome.results.records
     if not any(descriptions(record.details) for record in records):
         return []
-    from quorumlab.tasks.report.data_sets import write_data_sets
+    from quorumlab.tasks.report.files.data_sets import write_data_sets
 
     return write_data_sets(session.workspace.folder, session.folder, records, session.warn)
 

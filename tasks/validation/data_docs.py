@@ -15,7 +15,7 @@ from quorumlab.sim_core.ledger.checks.validation_report import SuiteResult
 from quorumlab.sim_core.settings.validation import OPERATORS
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.tasks.report.result_folder import DATA_DOCS, ResultFolder
+from quorumlab.tasks.report.files.result_folder import DATA_DOCS, ResultFolder
 from quorumlab.tasks.validation.library import imported_quietly, new_context
 
 MARKUP = "<>&\"'$`\\{}[]*"

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from quorumlab.sim_core.ledger.checks.validation_report import ValidationReport, render_html
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.tasks.report.json_files import read_json, write_json
-from quorumlab.tasks.report.result_folder import DATA_DOCS, SUITES, ResultFolder
+from quorumlab.tasks.report.files.json_files import read_json, write_json
+from quorumlab.tasks.report.files.result_folder import DATA_DOCS, SUITES, ResultFolder
 
 REPORT = "validation.json"
 

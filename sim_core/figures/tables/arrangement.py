@@ -9,7 +9,7 @@ For example, a study has the doses 1 and 2 at the sizes 100 and 400, and a contr
 With `x: dose` and `color: part`, a mean over both sizes would stand beside the control of one size. So the
 curves are `grid, size 100`, `grid, size 400` and `control`.
 
-`tasks/report/explorer.js` follows the same rules in a browser. If you change them, change that script too.
+`tasks/report/templates/explorer.js` follows the same rules in a browser. If you change them, change that script too.
 """
 
 from __future__ import annotations

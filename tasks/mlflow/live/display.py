@@ -17,20 +17,6 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import MARK
-from quorumlab.tasks.mlflow.additions import (
-    PARENT,
-    SHOWN_BY,
-    additions_to,
-    tags_to_update,
-)
-from quorumlab.tasks.mlflow.completion import (
-    KINDS,
-    PLANNED,
-    LiveRuns,
-    counts,
-    is_live,
-    live_tags,
-)
 from quorumlab.tasks.mlflow.contents.content import (
     Content,
     outline_of_point,
@@ -38,10 +24,24 @@ from quorumlab.tasks.mlflow.contents.content import (
 )
 from quorumlab.tasks.mlflow.contents.descriptions import with_error
 from quorumlab.tasks.mlflow.contents.names import outcome_keys
-from quorumlab.tasks.mlflow.groups import follow_renames, provide_group
-from quorumlab.tasks.mlflow.list_names import listed_names, show_names
 from quorumlab.tasks.mlflow.live.tally import Tally
-from quorumlab.tasks.mlflow.owner import BEGAN, KIND, Owner, owner_of
+from quorumlab.tasks.mlflow.published.additions import (
+    PARENT,
+    SHOWN_BY,
+    additions_to,
+    tags_to_update,
+)
+from quorumlab.tasks.mlflow.published.completion import (
+    KINDS,
+    PLANNED,
+    LiveRuns,
+    counts,
+    is_live,
+    live_tags,
+)
+from quorumlab.tasks.mlflow.published.groups import follow_renames, provide_group
+from quorumlab.tasks.mlflow.published.list_names import listed_names, show_names
+from quorumlab.tasks.mlflow.published.owner import BEGAN, KIND, Owner, owner_of
 from quorumlab.tasks.mlflow.reminders import Reminder
 from quorumlab.tasks.mlflow.store.client import (
     mlflow_client,

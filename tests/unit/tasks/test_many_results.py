@@ -26,7 +26,7 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.mlflow.contents import content
 from quorumlab.tasks.mlflow.job import job_of
 from quorumlab.tasks.mlflow.parcel import Parcel
-from quorumlab.tasks.report import json_files
+from quorumlab.tasks.report.files import json_files
 from quorumlab.tasks.session import open_session
 from quorumlab.tasks.stages import write_results as writing
 from quorumlab.tasks.stages.compare import compare_points

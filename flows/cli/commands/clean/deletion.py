@@ -38,7 +38,7 @@ from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.deleted_files import remove_files
 from quorumlab.tasks.mlflow.messenger import end_left_runs
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 
 def delete_named(

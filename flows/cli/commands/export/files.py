@@ -82,7 +82,7 @@ def _write_files(
     place: Workspace, ledger: Ledger, experiment: Experiment, target: Path, console: Console
 ) -> None:
     from quorumlab.sim_core.results.series.steps_file import write_steps  # imports pandas
-    from quorumlab.tasks.report.data_sets import export_tables
+    from quorumlab.tasks.report.files.data_sets import export_tables
 
     name = experiment.name
     runs = ledger.runs_of(name)

@@ -33,8 +33,8 @@ from quorumlab.sim_core.tables.request import ROW, FigureColumns, Request
 from quorumlab.sim_core.tables.runs import results_of_table
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.tasks.read_table import read_tables
+from quorumlab.tasks.report.drawing.study_figures import draw_tables
 from quorumlab.tasks.report.page import figure_page
-from quorumlab.tasks.report.study_figures import draw_tables
 
 SUFFIXES = (".png", ".svg", ".pdf", ".html", ".csv")
 

@@ -36,7 +36,7 @@ from quorumlab.sim_core.runs.run_row import RunRow, State, is_damage
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_terminal, printable
-from quorumlab.tasks.report.json_files import reading_json
+from quorumlab.tasks.report.files.json_files import reading_json
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 
 MAX_LISTED = 20

@@ -33,7 +33,7 @@ from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.settings.validation import ValidationConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 
 def verify_workspace(

@@ -17,7 +17,7 @@ from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.live import display, tally, updates
 from quorumlab.tasks.mlflow.reminders import left_reminders
 from quorumlab.tasks.session import ProgressListener
-from tests.integration.tasks.mlflow.test_additions import annotate, expect_annotations
+from tests.integration.tasks.mlflow.published.test_additions import annotate, expect_annotations
 from tests.integration.tasks.mlflow.test_tracking import KilledError, client_of
 from tests.support.commands.direct import run_experiment
 from tests.support.surface.services import lost_in_mlflow

@@ -22,7 +22,7 @@ from quorumlab.sim_core.versions.private_copy import copies, stamps
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.version import File, Version
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 
 @pytest.fixture

@@ -33,7 +33,7 @@ from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.use import Contents, UsedFiles
 from quorumlab.sim_core.versions.version import Version
-from quorumlab.tasks.report.study_figures import inputs_of
+from quorumlab.tasks.report.drawing.study_figures import inputs_of
 
 FILE_KEYS = ("design.path", "uncertainty.table", "calibrate.data", "traffic.path", "topology.path")
 SOURCES = (".py", ".yaml")

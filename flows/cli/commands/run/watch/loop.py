@@ -42,7 +42,7 @@ from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.store import forget_held
 from quorumlab.tasks.executors.process_executor import Preparation, spare_workers
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.figure_functions import FUNCTIONS
+from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.stages.plan import plan_experiment
 

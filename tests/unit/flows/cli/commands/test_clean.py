@@ -27,7 +27,7 @@ from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import call, run_inline, runs_with_work
 

@@ -24,9 +24,9 @@ from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.settings.experiment import CallersPlace, TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import MARK
 from quorumlab.sim_core.text.messages import shortened, shown
-from quorumlab.tasks.mlflow.additions import NAME
-from quorumlab.tasks.mlflow.completion import KINDS
-from quorumlab.tasks.mlflow.owner import BEGAN, EXPERIMENT, KIND, Owner
+from quorumlab.tasks.mlflow.published.additions import NAME
+from quorumlab.tasks.mlflow.published.completion import KINDS
+from quorumlab.tasks.mlflow.published.owner import BEGAN, EXPERIMENT, KIND, Owner
 from quorumlab.tasks.mlflow.store.client import find_experiment, mlflow_client, search_runs
 
 if TYPE_CHECKING:

@@ -15,10 +15,10 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.tasks.mlflow.additions import LIVE, has_room_for, record_of, tags_to_update
 from quorumlab.tasks.mlflow.contents.content import Content
 from quorumlab.tasks.mlflow.contents.names import OUTCOME, STORED_COPY
-from quorumlab.tasks.mlflow.owner import CONTENT, KIND, SUBJECT, Owner
+from quorumlab.tasks.mlflow.published.additions import LIVE, has_room_for, record_of, tags_to_update
+from quorumlab.tasks.mlflow.published.owner import CONTENT, KIND, SUBJECT, Owner
 from quorumlab.tasks.mlflow.store.creation import NewRun
 
 if TYPE_CHECKING:

@@ -23,8 +23,8 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.system.folders.workspace_identity import MARK, Identity, provide_identity
-from quorumlab.tasks.mlflow.additions import NAME, NOTE, PARENT
 from quorumlab.tasks.mlflow.contents.content import Content
+from quorumlab.tasks.mlflow.published.additions import NAME, NOTE, PARENT
 from quorumlab.tasks.mlflow.store.client import search_runs, tracking_address, user_name
 
 if TYPE_CHECKING:  # importing them takes seconds

@@ -26,7 +26,7 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.math_titles import as_plain
 from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
-from quorumlab.tasks.report.figure_functions import FUNCTIONS, Drawn, Request, project_of
+from quorumlab.tasks.report.drawing.figure_functions import FUNCTIONS, Drawn, Request, project_of
 
 if TYPE_CHECKING:  # they are slow to import
     from quorumlab.sim_core.figures.charts.theme import Picture

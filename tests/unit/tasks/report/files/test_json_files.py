@@ -6,8 +6,8 @@ from math import inf, nan
 import numpy as np
 import pytest
 
-from quorumlab.tasks.report import json_files
-from quorumlab.tasks.report.json_files import reading_json, write_json
+from quorumlab.tasks.report.files import json_files
+from quorumlab.tasks.report.files.json_files import reading_json, write_json
 
 
 @pytest.mark.parametrize("text", ["plain", "é😀", "not Unicode: \udc80"])

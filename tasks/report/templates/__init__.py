@@ -1,4 +1,4 @@
-"""Load the Jinja templates of this package. They escape all text."""
+"""Load the Jinja templates of this folder. They escape all text."""
 
 from __future__ import annotations
 

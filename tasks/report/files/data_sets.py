@@ -24,7 +24,7 @@ from quorumlab.sim_core.runs.records.stored import TABLES, table_file
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import link_whole, write_whole, writing_whole
 from quorumlab.sim_core.text.escaping import for_file
-from quorumlab.tasks.report.result_folder import ResultFolder
+from quorumlab.tasks.report.files.result_folder import ResultFolder
 
 MAX_KEYS = 6
 """Maximum number of settings that become folder levels."""

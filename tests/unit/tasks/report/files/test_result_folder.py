@@ -7,7 +7,7 @@ import pytest
 
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine import fault_points
-from quorumlab.tasks.report.result_folder import RECORD, ResultFolder
+from quorumlab.tasks.report.files.result_folder import RECORD, ResultFolder
 from tests.integration.sim_core.ledger.earlier.write_workspaces import ARCHIVES
 
 

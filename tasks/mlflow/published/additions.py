@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.mlflow.contents.names import OUTCOME, STORED_COPY
-from quorumlab.tasks.mlflow.list_names import DIGEST
+from quorumlab.tasks.mlflow.published.list_names import DIGEST
 from quorumlab.tasks.mlflow.store.client import search_runs
 from quorumlab.tasks.mlflow.store.creation import OWN_RUN
 

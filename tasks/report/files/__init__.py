@@ -1,0 +1,6 @@
+"""The folder of an experiment, and its files for other programs.
+
+result_folder  tells quorumlab's files from the user's
+json_files     JSON files with an entry for every run
+data_sets      the tables of the runs, as Parquet data sets
+"""
