@@ -9,8 +9,8 @@ a file:
 
 becomes `--model shop.py:shop parameters.tills=1,2,3 experiment.replicates=10`.
 
-1. `api.py` defines `run`, `optimise` and `calibrate`. `plain_arguments.py` converts their arguments
-   to overrides. It uses `plain_parameters.py` and `plain_intervention.py` for the values of the
+1. `api.py` defines `run`, `optimise` and `calibrate`. `overrides.py` converts their arguments
+   to overrides. It uses `parameters.py` and `intervention.py` for the values of the
    points.
 2. `flows/python/copying/ways.py` decides how the runs get the model. An imported model is identified by its
    file (`model_objects.py`), after `imported/` has checked that the file still matches the module

@@ -24,13 +24,13 @@ from quorumlab.flows.assembly.compose import compose_experiment, compose_optimis
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.environment import Output
 from quorumlab.flows.launching.launch import launch_study
-from quorumlab.flows.python.batch_results import BatchResults
+from quorumlab.flows.python.arguments.overrides import Arguments, outcome_overrides
 from quorumlab.flows.python.callers_environment import borrowed_environment
-from quorumlab.flows.python.load_results import load
 from quorumlab.flows.python.notebook.kernel import brief_errors, is_in_kernel
 from quorumlab.flows.python.notebook.progress import NotebookProgress
-from quorumlab.flows.python.plain_arguments import Arguments, outcome_overrides
-from quorumlab.flows.python.results import Results
+from quorumlab.flows.python.reading.batch_results import BatchResults
+from quorumlab.flows.python.reading.load_results import load
+from quorumlab.flows.python.reading.results import Results
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.errors import ConfigurationError

@@ -12,7 +12,7 @@ The order of events
    the fields itself. `sim_core/methods/conclusion.py` adds the warnings of the runs.
 2. Each output takes the fields for which it has room: `flows/terminal/findings.py`, the modules of
    `tasks/report/`, `tasks/prefect/artifacts.py`, `tasks/stages/write_results.py` and
-   `flows/python/results.py`. An output decides on layout and escaping, but not on the claims.
+   `flows/python/reading/results.py`. An output decides on layout and escaping, but not on the claims.
 
 The builders
 ------------

@@ -28,8 +28,8 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from quorumlab.flows.python.api import calibrate, optimise, run
-    from quorumlab.flows.python.load_results import experiments, load
-    from quorumlab.flows.python.results import Results
+    from quorumlab.flows.python.reading.load_results import experiments, load
+    from quorumlab.flows.python.reading.results import Results
     from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable, UserError
     from quorumlab.sim_core.model_interface.model import Model, Note
     from quorumlab.sim_core.model_interface.simulation import (

@@ -4,7 +4,7 @@
       traders: figures.py:traders
 
 A function may crash, change Matplotlib's settings or never return, and `run --watch` must see each edit. So
-the driver never imports it. A child process (`flows/python/figure_process.py`) loads the results as a user
+the driver never imports it. A child process (`flows/python/reading/figure_process.py`) loads the results as a user
 would, calls the functions, and sends back the content of their files.
 
 That child needs two seconds for its imports. It is therefore started ahead, while the runs are simulated or
@@ -30,7 +30,7 @@ from quorumlab.sim_core.text.matplotlib_start import start_matplotlib
 from quorumlab.sim_core.text.messages import listed, similar_names
 from quorumlab.tasks.processes.child_process import ChildProcess
 
-MODULE = "quorumlab.flows.python.figure_process"
+MODULE = "quorumlab.flows.python.reading.figure_process"
 
 
 class Request(NamedTuple):

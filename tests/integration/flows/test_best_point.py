@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.reading.load_results import load
 from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.tasks.mlflow.contents.descriptions import describe_experiment

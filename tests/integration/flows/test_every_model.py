@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 
 from quorumlab.dashboard.queries import open_ledger
-from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.reading.load_results import load
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.tasks.mlflow.store.client import mlflow_client

@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.reading.load_results import load
 from tests.support.own_models.arbitrary_model import (
     assert_tables_have,
     check_every_output,

@@ -15,7 +15,7 @@ import pytest
 import yaml
 from markdown_it import MarkdownIt
 
-from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.reading.load_results import load
 from quorumlab.sim_core.settings import TrackingConfig
 from quorumlab.sim_core.text.escaping import printable
 from quorumlab.tasks.mlflow.store.client import mlflow_client

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.reading.load_results import load
 from tests.support.commands.inline import call
 
 MODELS = """

@@ -6,7 +6,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.reading.load_results import load
 from tests.support.commands.inline import call
 
 MODELS = """

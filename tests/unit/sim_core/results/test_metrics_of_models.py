@@ -8,7 +8,7 @@ from math import inf, nan
 import numpy as np
 import pytest
 
-from quorumlab.flows.python.load_results import load
+from quorumlab.flows.python.reading.load_results import load
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.inference.cautions import resource_cautions

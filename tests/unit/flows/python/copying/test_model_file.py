@@ -11,8 +11,8 @@ from IPython.core.interactiveshell import InteractiveShell
 from traitlets.config import Config
 
 from quorumlab import UserError
+from quorumlab.flows.python.arguments.overrides import Arguments
 from quorumlab.flows.python.copying.model_file import model_file
-from quorumlab.flows.python.plain_arguments import Arguments
 
 NOTEBOOKS = {
     "comprehension over lines": [

@@ -17,8 +17,8 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
+from quorumlab.flows.python.arguments.overrides import Arguments
 from quorumlab.flows.python.copying.earlier_runs import ABOUT_TOP_LEVEL
-from quorumlab.flows.python.plain_arguments import Arguments
 from quorumlab.sim_core.errors import UserError
 from tests.support.commands.projects import write
 from tests.unit.flows.python.copying.test_model_file import notebook  # noqa: F401 - a fixture

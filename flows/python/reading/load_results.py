@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.python.results import Results
+from quorumlab.flows.python.reading.results import Results
 from quorumlab.flows.terminal.experiments import swept_in
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import UserError

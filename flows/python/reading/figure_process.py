@@ -26,9 +26,9 @@ import matplotlib as mpl
 import numpy as np
 from matplotlib.figure import Figure
 
-from quorumlab.flows.python.figure_calls import called
-from quorumlab.flows.python.load_results import load
-from quorumlab.flows.python.results import Results
+from quorumlab.flows.python.reading.figure_calls import called
+from quorumlab.flows.python.reading.load_results import load
+from quorumlab.flows.python.reading.results import Results
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.figures.charts.source_data import csv_of, csv_of_frames
 from quorumlab.sim_core.figures.plotting.files import contents_of, noting_warnings
@@ -50,7 +50,7 @@ NEEDED_LATER = (
 )
 """What loading and drawing results would import on first use. That takes longer than the drawing."""
 MAX_FRAMES = 8
-PACKAGE = Path(__file__).parents[2]
+PACKAGE = Path(__file__).parents[3]
 
 
 def main() -> None:

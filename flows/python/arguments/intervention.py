@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.flows.config.parse.given import Given
+from quorumlab.flows.python.arguments.parameters import is_json, labels_of, values_of
 from quorumlab.flows.python.copying.cells import Cells
 from quorumlab.flows.python.imported.model_objects import model_text
-from quorumlab.flows.python.plain_parameters import is_json, labels_of, values_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.sim_core.user_models.settings.intervention import APPLY_KEY, SECTION

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.flows.python.result_charts import ResultCharts
-from quorumlab.flows.python.run_data import RunData
+from quorumlab.flows.python.reading.result_charts import ResultCharts
+from quorumlab.flows.python.reading.run_data import RunData
 from quorumlab.sim_core.answers.comparisons.cautions import worded
 from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.answers.comparisons.stated import StatedReport
@@ -366,7 +366,7 @@ class Results(RunData, ResultCharts):
             against = baseline
             baseline = None
         if against is not None:
-            from quorumlab.flows.python.compare_results import changes_frame
+            from quorumlab.flows.python.reading.compare_results import changes_frame
 
             if baseline is not None:
                 raise UserError(

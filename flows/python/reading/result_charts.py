@@ -90,7 +90,7 @@ class ResultCharts:
         start_matplotlib()
         from matplotlib.figure import Figure as MatplotlibFigure
 
-        from quorumlab.flows.python.figure_calls import called
+        from quorumlab.flows.python.reading.figure_calls import called
         from quorumlab.sim_core.figures.plotting.assembly import for_notebooks
         from quorumlab.sim_core.figures.plotting.files import embed_fonts
         from quorumlab.sim_core.figures.plotting.style import paper_style

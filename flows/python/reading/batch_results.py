@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import Any
 
-from quorumlab.flows.python.results import Results
+from quorumlab.flows.python.reading.results import Results
 
 
 class BatchResults(Results):

@@ -21,13 +21,13 @@ from quorumlab.flows.config.parse.given import Given, Parts
 from quorumlab.flows.config.parse.spelling import override_value, quoted
 from quorumlab.flows.config.parse.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
+from quorumlab.flows.python.arguments.intervention import InterventionArgument
+from quorumlab.flows.python.arguments.parameters import Parameters
 from quorumlab.flows.python.copying.earlier_runs import Place
 from quorumlab.flows.python.copying.model_file import POLICIES
 from quorumlab.flows.python.copying.ways import way_to_the_runs
-from quorumlab.flows.python.load_results import chosen_workspace
 from quorumlab.flows.python.notebook.kernel import is_in_cells
-from quorumlab.flows.python.plain_intervention import InterventionArgument
-from quorumlab.flows.python.plain_parameters import Parameters
+from quorumlab.flows.python.reading.load_results import chosen_workspace
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import model_names
 from quorumlab.sim_core.model_process.calling.arguments import parameters_of
