@@ -286,9 +286,8 @@ def _run_here(named: NamedPlan, terminal: Terminal) -> None:
         begin_server(config.workspace)
         with terminal.console.status("starting Prefect"):
             use_server(terminal.warn)
-            import_module(
-                "quorumlab.flows.launching.flow_run"
-            )  # Prefect then adds its log handlers
+            # Prefect adds its log handlers on this import.
+            import_module("quorumlab.flows.launching.flow_run")
             quiet_prefect_console()
     with _cleaning_if_asked(config, terminal), terminal.display:
         if not named.is_complete:

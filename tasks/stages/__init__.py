@@ -1,8 +1,8 @@
 """The stages of an experiment.
 
 A *stage* is an ordinary Python function, and each stage has a separate module. `flows.experiment`
-calls the stages in order, and the package `prefect` wraps them as Prefect tasks. The
-names in brackets are packages of `tasks`.
+calls the stages in order, and the package `prefect` wraps them as Prefect tasks. The names in
+brackets are packages of `tasks`.
 
     plan           turns points into runs, and computes the run keys
     name           looks up the experiment's name in the ledger (`history`)

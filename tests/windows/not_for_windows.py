@@ -11,7 +11,7 @@ FILES = {
     "flows/cli/commands/test_job.py": "SLURM",
     "flows/services/test_worker_folder.py": "modes of files",
     "flows/test_situations.py": "fcntl",
-    "tasks/report/test_result_folder.py": "SIGKILL",
+    "tasks/report/files/test_result_folder.py": "SIGKILL",
     "sim_core/system/folders/test_temporary.py": "fcntl",
     "sim_core/system/machine/test_operating_system.py": "resource",
     "sim_core/versions/private_copy/test_checkout.py": "symbolic links",

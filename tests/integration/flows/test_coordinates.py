@@ -9,7 +9,7 @@ import pandas as pd
 import pytest
 
 import quorumlab
-from quorumlab.flows.stored_settings import stored_experiment
+from quorumlab.flows.stored.settings import stored_experiment
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import ran, shared_project, write
 

@@ -23,7 +23,7 @@ PASSWORD = "admin:known-to-the-test"
 
 @pytest.fixture
 def program(tmp_path: Path) -> Iterator[Program]:
-    known = f"from quorumlab.tasks import service_processes\nservice_processes.random_password = lambda: {PASSWORD!r}"
+    known = f"from quorumlab.tasks.services import service_processes\nservice_processes.random_password = lambda: {PASSWORD!r}"
     command = command_after(tmp_path / "bin", known)
     made = Program(
         tmp_path, {"QUORUMLAB_FAULT": "commit.begin:1:stop"}, command=command, is_cold=True
