@@ -17,7 +17,7 @@ Each capability answers one question. Its main caller is in parentheses.
 - `Preparation`: what must be added to the settings, or stored, first? (`flows/assembly/values.py`)
 - `Sizing`: how large is a run, and how many replicates advance together? (`runs/worker/batch.py`)
 - `Checkpointing`: is a saved state valid, and must it be signed? (`runs/checkpoints.py`)
-- `Branching`: from which step on do the settings change? (`runs/warm_ups.py`)
+- `Branching`: from which step on do the settings change? (`runs/prefixes.py`)
 - `PointNames`: which settings tell points apart? (`flows/assembly/compose.py`)
 - `Placement`: what does a run need from a machine? (`tasks/stages/simulate.py`)
 - `LookAhead`: can the next runs be prepared together? (`runs/worker/batch.py`)

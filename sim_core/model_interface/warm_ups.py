@@ -1,6 +1,7 @@
 """The names of an intervention's settings, and the description of a warm-up.
 
-A *warm-up* is the part of a run before its intervention. `runs/warm_ups.py` explains how runs share one.
+A *warm-up* is the part of a run before its intervention. `tasks/execution/warm_ups` explains how
+runs share one.
 """
 
 from __future__ import annotations

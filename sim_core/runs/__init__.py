@@ -27,5 +27,5 @@ For example, a run of 120 steps with `checkpoint.every=50` has the segments 0-49
 If the command is killed in step 70, the next command computes the same key, finds the checkpoint
 before step 50, and resumes there. A later experiment of 200 steps resumes from the checkpoint
 before step 120. Runs that differ only from some step on can also share the earlier steps: see
-`warm_ups`.
+`prefixes`.
 """

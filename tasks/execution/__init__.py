@@ -9,10 +9,10 @@ may be killed at any time. A *batch* is a list of runs that one worker gets at o
 order in which they are used:
 
     choose the next runs of a study          rounds; stored_progress finds the stored results
+    let leaders go before their followers    warm_ups/
     form the next batch                      schedule; limited by room, batches and early_failure
     start a thread for each batch            orchestrator, batch_context
-    claim, resume, and retry after a crash   simulate_batch; find_warm_ups, shared_runs
-    decide whether runs share a warm-up      followers, check_warm_up
+    claim, resume, and retry after a crash   simulate_batch, shared_runs
     store the worker's results               batch_segments, deliver_outputs
     report progress to the user              workload, unfinished_runs, failures
 

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.failures import Failures
-from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
@@ -25,7 +24,7 @@ from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:
-    from quorumlab.tasks.execution.find_warm_ups import WarmUps
+    from quorumlab.tasks.execution.warm_ups.phases import Phases
 
 
 class BatchContext:
@@ -65,16 +64,8 @@ class BatchContext:
         self.unfinished = UnfinishedRuns(session)
         self.returned: deque[RunSpec] = deque()
         """Runs that were queued behind a slow run, and need another batch."""
-        self.warm_ups: WarmUps | None = None
-        """The stored warm-ups, or None if no run in this round can use another run's warm-up."""
-        self.followers: Followers | None = None
-        """Decides which runs may start from a stored warm-up.
-
-        It is set together with `warm_ups`.
-        """
-        self.has_announced_check = False
-        self.warmed_up: deque[str] = deque()
-        """Keys of the runs whose warm-up is in the ledger now."""
+        self.phases: Phases | None = None
+        """Says where runs start, if some of them may share a warm-up."""
         self.shared = SharedRuns(session, self.workload.end)
         self.stopping = threading.Event()
         """Set when the experiment ends early. Batches then release their unfinished runs."""

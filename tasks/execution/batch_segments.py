@@ -136,13 +136,11 @@ class BatchSegments:
 
         All reports then show the reason.
         """
-        refusal = self._context.followers.refusal(spec) if self._context.followers else None
-        if refusal is None:
+        refusals = self._context.phases.refusal_warnings(spec) if self._context.phases else ()
+        if not refusals:
             return last
         run_warnings = list(last.details.get("warnings", ()))
-        warnings = run_warnings + [
-            warning for warning in refusal.warnings if warning not in run_warnings
-        ]
+        warnings = run_warnings + [warning for warning in refusals if warning not in run_warnings]
         return replace(last, details={**last.details, "warnings": warnings})
 
     def settle(self) -> None:
@@ -226,10 +224,6 @@ class BatchSegments:
             segment.n_steps, is_over=is_over, shared=segment.shared
         )
         self._context.steps += n_steps
-        if self._context.warm_ups is not None and segment.checkpoint is not None:
-            self._context.warm_ups.note(self.claims[key].run, self._specs[key], segment.next_step)
-            if segment.next_step == self.claims[key].warm_up_end:
-                self._context.warmed_up.append(key)
         self._session.listener.committed(key, n_steps)
         with about_run(self._specs[key], segment.next_step):
             LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)

@@ -36,16 +36,9 @@ class Batch:
     It is not a tuple, since Prefect would inspect each element.
     """
 
-    def __init__(
-        self, index: int, specs: Sequence[RunSpec], witness: RunSpec | None = None
-    ) -> None:
-        """Create a batch. If `witness` is given, the batch has no runs and checks a warm-up.
-
-        See `check_warm_up`.
-        """
+    def __init__(self, index: int, specs: Sequence[RunSpec]) -> None:
         self.index = index
         self.specs = specs
-        self.witness = witness
 
 
 class Adaptation:

@@ -23,7 +23,7 @@ from collections.abc import Mapping, Sequence
 
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.causes import cause_of
-from quorumlab.tasks.execution.schedule import Schedule
+from quorumlab.tasks.execution.schedule import Backlog
 
 FIRST_RUNS = 10
 """How many replicates of the first point must fail before the experiment is abandoned.
@@ -42,11 +42,11 @@ class EarlyFailure:
         self._outcomes: set[str | None] = set()
         self._held: list[RunSpec] = []
 
-    def review(self, waiting: Schedule, errors: Mapping[str, str | None]) -> None:
+    def review(self, waiting: Backlog, errors: Mapping[str, str | None]) -> None:
         """Remove runs from the schedule, or put them back, after a batch has ended.
 
         Args:
-            waiting: The schedule.
+            waiting: The runs that have not started.
             errors: Maps the key of each run in the batch to its error, or to None on success.
         """
         is_first = not self._outcomes

@@ -26,9 +26,8 @@ needs (see `room`).
 A point's runs are read from their sequence only when they are next in line. The plan creates each
 run only when it is read, so a waiting run takes no memory.
 
-A run that can start from another run's warm-up waits until that warm-up is stored
-(`sim_core/runs/warm_ups.py`) and checked (`followers.py`). The schedule itself never drops a run.
-If the first runs all fail, `early_failure.py` removes the other runs from the schedule.
+The schedule itself never drops a run. If the first runs all fail, `early_failure.py` removes the
+other runs from the schedule.
 """
 
 from __future__ import annotations
@@ -40,16 +39,14 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
+from typing import Protocol
 
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
-from quorumlab.sim_core.model_interface.project import Project
+from quorumlab.sim_core.runs.prefixes import may_share_steps, prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.runs.warm_ups import waves, with_witness
-from quorumlab.sim_core.runs.worker.batch import may_share_steps, prefix_batches, prefix_groups
 from quorumlab.sim_core.runs.worker.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.followers import Followers
 
 MIN_SECONDS = 0.25
 """Lower bound on the target duration of a batch.
@@ -59,11 +56,6 @@ As a Prefect task, each batch has an overhead of about a tenth of a second.
 MAX_SECONDS = 60.0
 """Upper bound on the target duration of a batch."""
 MAX_RUNS = 1_000
-MAX_FOLLOWERS = 50
-"""The maximum size of a batch whose runs start from warm-ups.
-
-Each of these runs is sent with a checkpoint of up to 4 MB.
-"""
 LONG_SECONDS = 1.0
 """Runs that take less time than this are not sorted by their duration."""
 BATCHES_PER_WORKER = 8
@@ -76,7 +68,7 @@ GOOD_TOGETHER = 25
 MAX_TOGETHER = 100
 """Beyond this group size, simulating replicates together saves no further time."""
 
-Rank = tuple[bool, int, bool, int, int]
+Rank = tuple[bool, int, int, int]
 Unit = list[RunSpec]
 """Runs that benefit from being in the same batch."""
 
@@ -120,8 +112,6 @@ class _Point:
     n_taken: int = 0
     """The number of units that have been put into batches."""
     step_seconds: float | None = None
-    leads: bool = False
-    """Whether other runs are waiting for the warm-ups of this point's runs."""
 
     def unit_of(self, places: range) -> Unit:
         return [self.runs[index] for index in places]
@@ -134,11 +124,24 @@ class _Point:
     def rank(self) -> Rank:
         """The point's sort key in the schedule.
 
-        Untried points come first, and then the lowest replicate. Within a replicate, the runs whose
-        warm-ups other runs are waiting for come first, and then the long runs.
+        Untried points come first, and then the lowest replicate. Within a replicate, the long runs come
+        first.
         """
         length = int(self.run_seconds / LONG_SECONDS).bit_length()
-        return self.n_taken > 0, self.units[0][0].replicate, not self.leads, -length, self.index
+        return self.n_taken > 0, self.units[0][0].replicate, -length, self.index
+
+
+class Backlog(Protocol):
+    """All runs of a round that have not started: a `Schedule`, or the phases that fill one."""
+
+    def add_points(self, points: Sequence[Sequence[RunSpec]]) -> None:
+        """Add runs that are grouped by point."""
+
+    def add(self, specs: Iterable[RunSpec]) -> None:
+        """Add runs."""
+
+    def remove(self, is_removed: Callable[[RunSpec], bool]) -> list[RunSpec]:
+        """Remove and return the runs for which `is_removed` is true."""
 
 
 class Schedule:
@@ -151,7 +154,6 @@ class Schedule:
         *,
         checks_seed: bool = False,
         needs: Needs | None = None,
-        followers: Followers | None = None,
     ):
         """Create the schedule of a round.
 
@@ -160,10 +162,7 @@ class Schedule:
             n_workers: The number of workers.
             checks_seed: Whether one run is repeated to check the seed (see `_take_seed_check`).
             needs: The resources that the runs require.
-            followers: Decides which runs may start from a warm-up. It is required if
-                `has_warm_ups(points)` is true.
         """
-        self._followers = followers
         self.pace = Pace()
         self._needs = needs or Needs()
         self._unit_runs = _unit_runs(points, n_workers)
@@ -179,29 +178,19 @@ class Schedule:
 
         It is higher in a long experiment, where it matters less that all workers finish together.
         """
-        self._seed_check_point = points[-1][0].point if checks_seed and not followers else None
-        self._checks_next_batch = checks_seed and followers is not None
-        self._held: dict[str, list[list[RunSpec]]] = {}
-        """The waves of runs that are waiting for a leader, by the leader's run key."""
+        self._seed_check_point = points[-1][0].point if checks_seed else None
         self.add_points(points)
         units = (unit for point in self._points.values() for unit in point.units)
         largest = max(map(len, units), default=1)
         self.most_runs = max(largest, MAX_RUNS if self._unit_runs == 1 else self._unit_runs)
         """The maximum number of runs in a batch."""
-        if followers is not None:
-            self.most_runs = MAX_FOLLOWERS
 
     def __len__(self) -> int:
         return self._n_runs
 
     def add_points(self, points: Sequence[Sequence[RunSpec]]) -> None:
         """Add runs that are grouped by point. A point that is known must have had only one unit."""
-        if self._followers is not None:
-            groups = prefix_groups(list(chain.from_iterable(points)))
-            self._followers.note_groups(groups)
-            for group in groups if self._points else with_witness(groups):
-                self._add_waves(waves(group))
-        elif may_share_steps([runs[0] for runs in points]):
+        if may_share_steps([runs[0] for runs in points]):
             self.add(chain.from_iterable(points))
         else:
             for runs in points:
@@ -209,8 +198,7 @@ class Schedule:
 
     def add(self, specs: Iterable[RunSpec]) -> None:
         """Add runs to the schedule. Runs that share steps before an intervention stay together."""
-        admitted = self._followers.admit(specs) if self._followers else list(specs)
-        for group in prefix_batches(admitted):
+        for group in prefix_batches(list(specs)):
             label = group[0].point
             point = self._point_of(group[0])
             is_new = not point.units
@@ -233,36 +221,6 @@ class Schedule:
             point.units += later[label]
             if point.units:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
-
-    def _add_waves(self, waves: list[list[RunSpec]]) -> None:
-        """Schedule the first wave of runs, and hold back the later waves.
-
-        Runs with a common warm-up are split into *waves*, which start one after the other. The
-        later waves wait until `release` is called for the last run of the first wave.
-        """
-        first, *later = waves
-        if later:
-            self._held[first[-1].run_key] = later
-            point = self._point_of(first[-1])
-            if not point.units:  # otherwise the point's rank is already in the heap
-                point.leads = True
-        self.add(first)
-
-    @property
-    def holds_runs(self) -> bool:
-        """Whether any runs are waiting for a warm-up. `len` does not count these runs."""
-        return bool(self._held or (self._followers and self._followers.holds_runs))
-
-    def release(self, leaders: Iterable[str] | None = None) -> None:
-        """Schedule the runs that are waiting for the given leaders.
-
-        Args:
-            leaders: The keys of the runs whose warm-ups other runs are waiting for. By default, all
-                such runs.
-        """
-        for key in list(self._held) if leaders is None else leaders:
-            if later := self._held.pop(key, None):
-                self._add_waves(later)
 
     def _add_point(self, runs: Sequence[RunSpec]) -> None:
         """Add the runs of a point to the schedule."""
@@ -301,14 +259,7 @@ class Schedule:
         self._n_runs = 0
         self._seconds = 0.0
         self.add(spec for spec in specs if not is_removed(spec))
-        removed = list(filter(is_removed, specs))
-        for key, later in self._held.items():
-            removed += filter(is_removed, chain(*later))
-            kept = ([spec for spec in wave if not is_removed(spec)] for wave in later)
-            self._held[key] = [wave for wave in kept if wave]
-        if self._followers:
-            removed += self._followers.remove(is_removed)
-        return removed
+        return list(filter(is_removed, specs))
 
     def demand(self) -> int:
         """Return how many additional workers would each get a full batch.
@@ -375,21 +326,11 @@ class Schedule:
             specs += self._pop_unit(label, max_runs)
             if is_slow:  # the worker would return any runs behind this unit
                 break
-        if self._seed_check_point is not None and not self._n_runs and not self._held:
+        if self._seed_check_point is not None and not self._n_runs:
             specs[-1] = replace(specs[-1], is_checked=True)
             self._seed_check_point = None
-        # With shared warm-ups, the seed is checked in the first batch, because its first run starts
-        # at step 0. A run in the last batch may start from a warm-up.
-        if self._checks_next_batch:
-            specs[0] = replace(specs[0], is_checked=True)
-            self._checks_next_batch = False
         self._n_batches += 1
         return Batch(self._n_batches - 1, specs)
-
-    def take_check(self, witness: RunSpec) -> Batch:
-        """Return a batch that checks a saved warm-up."""
-        self._n_batches += 1
-        return Batch(self._n_batches - 1, (), witness)
 
     def _take_seed_check(self, kind: RunKind) -> list[RunSpec]:
         """Remove and return the unit for the seed check, or an empty list if it is not due.
@@ -458,16 +399,10 @@ class Schedule:
         self._seconds += n_steps * (point.step_seconds or 0.0)
 
 
-def has_warm_ups(points: Sequence[Sequence[RunSpec]]) -> bool:
-    """Return whether some of these runs may start from the stored warm-ups of other runs."""
-    firsts = [runs[0] for runs in points]
-    return Project.of(firsts[0].model).stores_warm_ups and may_share_steps(firsts)
-
-
 def _unit_runs(points: Sequence[Sequence[RunSpec]], n_workers: int) -> int:
     """Return how many replicates to simulate together, so that workers get equal shares of work."""
-    firsts = [runs[0] for runs in points]
-    together = min(GOOD_TOGETHER, *(Sizing.of(spec.model).together(spec.config) for spec in firsts))
+    sizes = (Sizing.of(runs[0].model).together(runs[0].config) for runs in points)
+    together = min(GOOD_TOGETHER, min(sizes, default=1))
     if together == 1:
         return 1
     runs_per_worker = sum(map(len, points)) / n_workers

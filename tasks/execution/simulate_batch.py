@@ -49,7 +49,6 @@ from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model
-from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.run_files import FilePart
@@ -62,7 +61,6 @@ from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batch_segments import BatchSegments
 from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.warm_up_verdict import Finding
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
@@ -81,12 +79,6 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
     Runs that another command has finished or is simulating go to `context.shared`, and runs that
     the worker has returned go to `context.returned`. The result includes neither.
     """
-    if batch.witness is not None and context.followers and context.warm_ups:
-        from quorumlab.tasks.execution.check_warm_up import check_warm_up
-
-        verdict = check_warm_up(batch.witness, context.warm_ups, context)
-        context.followers.learn(batch.witness, verdict)
-        return {}
     LOG.info("batch %d begins: %d runs", batch.index, len(batch.specs))
     work = _Work(batch, context, log)
     n_deaths = 0
@@ -269,12 +261,10 @@ class _Work:
         head = None
         checkpoint = None
         session = self._session
-        followers = self._context.followers
-        refusal = followers.refusal(spec) if followers else None
-        if refusal is not None and refusal.finding is Finding.DIFFERS:
-            config = Project.of(spec.model).without_checkpoints(spec.config)
-            spec = replace(spec, config=config)
-        elif not (followers and followers.starts_over(spec)) and claim.checkpoints:
+        phases = self._context.phases
+        if phases is not None:
+            spec = phases.allowed(spec)
+        if (phases is None or phases.may_resume(spec)) and claim.checkpoints:
             with about_run(spec), session.telemetry.operations.timed("checkpoint.read"):
                 start, head, checkpoint = load_checkpoint(
                     spec.model, claim, session.checkpoints, self._log, session.listener.warn
@@ -283,15 +273,8 @@ class _Work:
             self._claims[spec.run_key] = self._ledger.branch(claim, spec, start, head)
             session.listener.went_back(spec.run_key, start)
         warm_up: Segment | None = None
-        if followers and (warm_ups := self._context.warm_ups):
-            may_follow = not start and followers.may_follow(spec)
-            branch = warm_ups.branch_for(spec) if may_follow else None
-            if branch is not None:
-                warm_up, checkpoint = branch
-            first_own_step = start if warm_up is None else warm_up.next_step
-            # This run will not store a warm-up, so its followers can stop waiting for it.
-            if refusal is not None or first_own_step >= (claim.warm_up_end or 0):
-                self._context.warmed_up.append(spec.run_key)
+        if phases is not None and not start and (branch := phases.branch_for(spec)):
+            warm_up, checkpoint = branch
         self._segments.expect(spec.run_key, start, warm_up)
         # The profiler itself may have crashed the worker.
         profile = spec.profile if self._cause_of_death is None else "off"

@@ -28,7 +28,7 @@ from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
-from quorumlab.tasks.execution.schedule import Schedule
+from quorumlab.tasks.execution.schedule import Backlog
 from quorumlab.tasks.history.stored_replicates import IS_LATER
 from quorumlab.tasks.session import Session
 
@@ -78,7 +78,7 @@ class FirstRuns:
         self._held = [runs for runs in later if runs]
         return firsts
 
-    def review(self, waiting: Schedule, *, failed: Collection[str] = (), is_idle: bool) -> None:
+    def review(self, waiting: Backlog, *, failed: Collection[str] = (), is_idle: bool) -> None:
         """Schedule the later replicates if they are needed. Call it when a batch or all work has ended."""
         if not self.holds_runs or (self._has_reviewed and not (is_idle or failed)):
             return  # to read all first runs after each batch would slow down a large sweep

@@ -17,7 +17,8 @@ from contextlib import contextmanager
 
 from quorumlab.sim_core.errors import Interrupted
 from quorumlab.sim_core.model_interface.simulation import RemoteObject
-from quorumlab.sim_core.runs.worker.batch import Item, Job, prefix_batches
+from quorumlab.sim_core.runs.prefixes import prefix_batches
+from quorumlab.sim_core.runs.worker.batch import Item, Job
 from quorumlab.sim_core.runs.worker.watch import Heartbeat, Watch
 from quorumlab.tasks.executors.executor import CLOSED
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers

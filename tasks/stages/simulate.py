@@ -14,8 +14,8 @@
 
 Batches are formed as workers become free, not all in advance, because their size depends on how
 long the runs turn out to take. Runs can also join the schedule late, for three reasons. A batch may
-hand runs back. A run may have to wait until a shared warm-up has been simulated and checked. And
-another command may abandon runs that its experiment shares with this experiment.
+hand runs back. Runs that share a warm-up come in phases (`execution.warm_ups`). And another
+command may abandon runs that its experiment shares with this experiment.
 
 A model that draws no random numbers may need only its first replicate (`execution.single_runs`).
 A round ends early if its first runs all fail with the same error (`execution.early_failure`).
@@ -29,7 +29,7 @@ import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.ledger.upkeep.retention import remove_garbage
@@ -41,6 +41,7 @@ from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.prefixes import has_warm_ups
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.metric_settings import named_metrics
@@ -51,11 +52,10 @@ from quorumlab.tasks.execution.batches import Adaptation, Batch
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
-from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.room import Room
-from quorumlab.tasks.execution.schedule import Schedule, has_warm_ups
+from quorumlab.tasks.execution.schedule import Backlog, Schedule
 from quorumlab.tasks.execution.single_runs import RUNS_ONCE, FirstRuns, first_runs_of
 from quorumlab.tasks.execution.stored_progress import announce_round
 from quorumlab.tasks.execution.workload import Workload
@@ -67,6 +67,10 @@ from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.stages.rounds import expect_no_misspelt_metric, rounds
+
+if TYPE_CHECKING:
+    from quorumlab.tasks.execution.warm_ups.phases import Phases
+    from quorumlab.tasks.execution.warm_ups.trust import Trust
 
 POLL_SECONDS = 1.0
 SHARED_POLL_SECONDS = 0.25
@@ -202,7 +206,7 @@ class _Dispatcher:
         self._has_later_rounds = False
         self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
         """Whether the number of rounds is unknown in advance, because it depends on the results."""
-        self._followers = Followers(session)
+        self._trusts: dict[str, Trust] = {}
         self._seeds = SeedWatch(session)
         self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
             named_metrics(session.config.model_dump(mode="json")).values()
@@ -230,21 +234,13 @@ class _Dispatcher:
         """
         session = self._session
         executor = self._executor
-        warm_ups = None
-        followers = None
-        if has_warm_ups(points):
-            from quorumlab.tasks.execution.find_warm_ups import WarmUps
-
-            warm_ups = WarmUps(session, points[0][0].model)
-            followers = self._followers
-            followers.begin_round(warm_ups)
-        waiting = Schedule(
-            first_runs.hold_later(points),
-            _n_workers(executor.max_in_flight),
-            checks_seed=checks_seed,
-            needs=self._needs,
-            followers=followers,
-        )
+        n_workers = _n_workers(executor.max_in_flight)
+        first_points = first_runs.hold_later(points)
+        has_phases = has_warm_ups(points)
+        if has_phases:
+            waiting = Schedule([], n_workers, needs=self._needs)
+        else:
+            waiting = Schedule(first_points, n_workers, checks_seed=checks_seed, needs=self._needs)
         self._has_later_rounds = steps_outside[1] > 0 or self._has_open_end
         self._resumed_steps = resumed_steps
         segments = session.config.ledger.segments_at_once
@@ -262,11 +258,27 @@ class _Dispatcher:
                 self._isolation,
                 self._failures,
             )
-            context.warm_ups = warm_ups
-            context.followers = followers
+            if has_phases:
+                context.phases = self._phases(waiting, context, checks_seed=checks_seed)
+                context.phases.add_points(first_points)
             total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure, first_runs)
         self._queue = writer.counts
+
+    def _phases(self, waiting: Schedule, context: BatchContext, *, checks_seed: bool) -> Phases:
+        from quorumlab.tasks.execution.warm_ups.check import Checker
+        from quorumlab.tasks.execution.warm_ups.phases import Phases
+
+        checker = Checker(self._session, self._executor, partial(self._show_activity, context))
+        n_workers = _n_workers(self._executor.max_in_flight)
+        return Phases(
+            self._session,
+            waiting,
+            self._trusts,
+            checker,
+            n_workers=n_workers,
+            checks_seed=checks_seed,
+        )
 
     def _dispatch(
         self,
@@ -278,6 +290,8 @@ class _Dispatcher:
     ) -> None:
         executor = self._executor
         orchestrator = self._orchestrator
+        phases = context.phases
+        backlog: Backlog = phases or waiting
         running: dict[Any, RunKind] = {}
         batches: dict[Any, Batch] = {}
         room = Room(self._needs, self._session.config.executor, executor.node_sizes)
@@ -290,24 +304,20 @@ class _Dispatcher:
         context.unfinished.show(self._activity(context))
 
         def has_work() -> bool:
-            return any((waiting, running, context.shared, context.returned, waiting.holds_runs))
+            is_held = phases is not None and phases.holds_runs
+            return any((waiting, running, context.shared, context.returned, is_held))
 
         try:
             while has_work():
                 waiting.take_back(
                     [context.returned.popleft() for _ in range(len(context.returned))]
                 )
-                waiting.release(
-                    [context.warmed_up.popleft() for _ in range(len(context.warmed_up))]
-                )
-                waiting.add(self._followers.released(is_idle=not waiting and not running))
-                witness = self._followers.witness()
-                if not (waiting or running or witness):  # other commands have taken the leaders
-                    waiting.release()
+                if phases and phases.holds_runs and not (waiting or running):
+                    phases.begin_next()
                 if context.shared and not waiting:
                     waiting.add(context.shared.look())
                 if early_failure is not None and context.shared.last_finished:
-                    early_failure.review(waiting, {context.shared.last_finished.run_key: None})
+                    early_failure.review(backlog, {context.shared.last_finished.run_key: None})
                 adaptation.allow(executor.max_in_flight)
                 while len(running) < adaptation.in_flight:
                     if (taken := self._next_batch(waiting, room, running, adaptation)) is None:
@@ -325,17 +335,17 @@ class _Dispatcher:
                     batches.pop(future).specs = ()  # Prefect keeps the batch until the flow ends
                     done = _result_of(future)
                     self._executions |= done
-                    self._followers.ended(done, context.errors)
-                    waiting.release(done)  # this includes runs that have stored no warm-up
+                    if phases:
+                        phases.ended(done, context.errors)
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session)
                     if done:
-                        first_runs.review(waiting, failed=context.errors, is_idle=False)
+                        first_runs.review(backlog, failed=context.errors, is_idle=False)
                     self._seeds.look(len(self._executions))
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
-                        early_failure.review(waiting, errors)
+                        early_failure.review(backlog, errors)
                 # Deliver outputs only while no worker is waiting for its next batch.
                 while context.deliverable and ended.empty():
                     run = self._files.of(*context.deliverable.popleft()).name
@@ -347,7 +357,7 @@ class _Dispatcher:
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
                 if not has_work():
-                    first_runs.review(waiting, is_idle=True)
+                    first_runs.review(backlog, is_idle=True)
         finally:
             self._adjustments += adaptation.report
             context.stopping.set()
@@ -359,17 +369,10 @@ class _Dispatcher:
     def _next_batch(
         self, waiting: Schedule, room: Room, running: Mapping[Any, RunKind], adaptation: Adaptation
     ) -> tuple[Batch, RunKind] | None:
-        """Return the next batch and its kind, or None if no waiting run fits the free resources.
-
-        The check of a shared warm-up has priority, because other runs are waiting for its result.
-        """
-        witness = self._followers.witness()
-        kinds = waiting.kinds() if witness is None else [self._needs.kind_of(witness.config)]
+        """Return the next batch and its kind, or None if no waiting run fits the free resources."""
+        kinds = waiting.kinds()
         if not kinds or (kind := room.next_kind(kinds, running.values())) is None:
             return None
-        if witness is not None:
-            self._followers.begin_check(witness)
-            return waiting.take_check(witness), kind
         n_workers = _n_workers(adaptation.in_flight)
         max_seconds = self._executor.max_batch_seconds
         return waiting.take(n_workers, adaptation.batch_runs, max_seconds, kind=kind), kind

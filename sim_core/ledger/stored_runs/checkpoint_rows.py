@@ -5,7 +5,7 @@ these:
 
 - the one before it, in case the newest is damaged;
 - one at which the result of some experiment ends, so that this experiment can be extended;
-- one at which a warm-up ends, so that other runs can start there (`runs/warm_ups.py`).
+- one at which a warm-up ends, so that other runs can start there (`tasks/execution/warm_ups`).
 
 For example, a run saves every 50 steps. One experiment has ended it at step 100, and another
 extends it to 300. It then has checkpoints at 100, 250 and 300. `quorumlab clean` also drops the one

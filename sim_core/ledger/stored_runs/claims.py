@@ -52,9 +52,9 @@ from quorumlab.sim_core.ledger.stored_runs.choice import (
 from quorumlab.sim_core.ledger.stored_runs.links import Moves
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.runs.checkpoints import Stored
+from quorumlab.sim_core.runs.prefixes import warm_up_end
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.runs.warm_ups import warm_up_end
 
 CLAIM_RUN = """
     UPDATE run SET state = 'running', error = NULL, epoch = ?, tries = ?, detail = ?,

@@ -84,7 +84,7 @@ How a run is restored and checked
    starts the run over from step 0, with a warning that says why.
 
 The evidence cannot show lost state that has no effect in those steps. So a warm-up that other runs share
-is also compared with a run from step 0 (`tasks/execution/followers.py`).
+is also compared with a run from step 0 (`tasks/execution/warm_ups`).
 
 In this package, steps are counted from 1, so "after step 50" means that 50 steps are done. The ledger
 numbers the same steps from 0 to 49.

@@ -5,7 +5,7 @@ The *warm-up* is the part of a run before its intervention. With
     intervention.step=400 intervention.tax=0,0.01,0.05
 
 the three runs of a seed are alike for 400 steps. One of them, the *leader*, simulates these steps and
-takes a checkpoint. The others, its *followers*, resume from that checkpoint. `runs/warm_ups.py`
+takes a checkpoint. The others, its *followers*, resume from that checkpoint. `tasks/execution/warm_ups`
 organises this for any model, and asks the model two questions, which are answered here:
 
 1. `warm_up_of`: which runs are alike until then? Those whose keys hash the same settings, apart from

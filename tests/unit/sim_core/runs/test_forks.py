@@ -10,9 +10,10 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
+from quorumlab.sim_core.runs import prefixes
+from quorumlab.sim_core.runs.prefixes import prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
-from quorumlab.sim_core.runs.worker import batch
-from quorumlab.sim_core.runs.worker.batch import Job, RunError, prefix_batches, simulate_jobs
+from quorumlab.sim_core.runs.worker.batch import Job, RunError, simulate_jobs
 from quorumlab.tasks.execution.schedule import Schedule
 
 MakeSpec = Callable[..., RunSpec]
@@ -123,7 +124,7 @@ def test_runs_share_nothing_where_their_first_steps_differ(branch: MakeSpec):
 def test_shared_steps_that_need_too_much_memory_are_simulated_again(
     branch: MakeSpec, stepped: Counter[int], monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr(batch, "MAX_KEPT_BYTES", 1_000)
+    monkeypatch.setattr(prefixes, "MAX_KEPT_BYTES", 1_000)
     simulate_together([(branch(policy), None) for policy in ("unchanged", "poisoners", "rule")])
     assert set(stepped.values()) == {3}
 

@@ -1,14 +1,11 @@
-"""Find the stored warm-up from which a run can start.
-
-`sim_core/runs/warm_ups.py` explains shared warm-ups. `tasks/stages/simulate.py` uses this module only for
-a round in which some runs have a common warm-up.
-"""
+"""Find the stored warm-up from which a run can start, and copy it for that run."""
 
 from __future__ import annotations
 
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from sqlalchemy import func, select
@@ -20,16 +17,30 @@ from quorumlab.sim_core.ledger.tables import CHECKPOINTS, RUNS
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.simulation import Arrays
-from quorumlab.sim_core.runs.checkpoints import Checkpoint, Stored, decode
+from quorumlab.sim_core.runs.checkpoints import Checkpoint, Stored, decode, encode
+from quorumlab.sim_core.runs.prefixes import as_steps_of, rehashed
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.signatures import verified
-from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.runs.warm_ups import Branch, branch_off
+from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.steps.hash_chain import first_hash
+from quorumlab.sim_core.runs.steps.series import Series, encode_values
 from quorumlab.sim_core.system.log import BothLoggers
 from quorumlab.tasks.session import Session
 
 LOG = BothLoggers("quorumlab.runs")
 NOT_USED = "the warm-up of run %s is not used: %s"
+
+
+class Branch(NamedTuple):
+    """The steps and the state that a follower takes over from its leader."""
+
+    steps: Segment
+    """The warm-up as the follower's first steps.
+
+    The segment has no checkpoint, since the leader's checkpoint is already stored.
+    """
+    checkpoint: bytes
+    """The leader's checkpoint, rewritten for the follower, which resumes from it."""
 
 
 class _Leader(NamedTuple):
@@ -42,11 +53,11 @@ class _Leader(NamedTuple):
     version: str
 
 
-class WarmUps:
+class StoredWarmUps:
     """An index of the attempts that have saved a checkpoint from which other runs can start.
 
-    Batches use the index from their threads. The ledger has no column that identifies a warm-up, so
-    the ledger is read once, and batches add the checkpoints that they store later.
+    The ledger has no column that identifies a warm-up, so each phase reads all such attempts. The
+    index does not change afterwards, and batches use it from their threads.
     """
 
     def __init__(self, session: Session, model: Model) -> None:
@@ -56,8 +67,7 @@ class WarmUps:
         self._leaders = defaultdict[str, dict[int, _Leader]](dict)
         """The attempts with a saved warm-up, by the hash of its settings, seed and replicate."""
         self.resumable: set[str] = set()
-        """The keys of the runs that had a checkpoint before this round, for any horizon.
-        """
+        """The keys of the runs that have a checkpoint, for any horizon."""
         # `fresh=true` declares that results have changed although no file has changed. In that
         # case, unchanged files do not prove that a warm-up of another version is still valid.
         experiments = session.ledger.experiments()
@@ -77,10 +87,6 @@ class WarmUps:
             for row in connection.execute(attempts):
                 self._add(row.id, row.run_key, row.config, (row.seed, row.replicate), row.step)
                 self.resumable.add(row.run_key)
-
-    def note(self, run: int, spec: RunSpec, step: int) -> None:
-        """Record that the attempt with the ID `run` has stored a checkpoint at `step`."""
-        self._add(run, spec.run_key, spec.identity, (spec.seed, spec.replicate), step)
 
     def _add(
         self, run: int, run_key: str, identity: Mapping[str, Any], seed: tuple[int, int], step: int
@@ -110,7 +116,7 @@ class WarmUps:
             except LedgerFailed as error:
                 LOG.warning(NOT_USED, leader.run_key[:12], error)
                 continue
-            branch = branch_off(spec, checkpoint, series.get(leader.run, {}), state)
+            branch = _branch_off(spec, checkpoint, series.get(leader.run, {}), state)
             if branch is not None:
                 LOG.debug("starts from step %d of run %s", branch.steps.next_step, leader.run_key)
                 return branch
@@ -167,3 +173,30 @@ class WarmUps:
         ]
         for _, is_same_version, run, place in sorted(candidates, key=lambda c: c[:3], reverse=True):
             yield leaders[run], place, is_same_version
+
+
+def _branch_off(spec: RunSpec, leader: Checkpoint, series: Series, state: Arrays) -> Branch | None:
+    """Return the start of a follower.
+
+    Args:
+        spec: The follower.
+        leader: The leader's checkpoint at the end of the warm-up.
+        series: The leader's series up to that checkpoint.
+        state: The follower's state, which the model has derived from the leader's state.
+
+    Returns:
+        The branch, or None if the series were changed after they were stored, so that their hash
+            differs from that of the checkpoint. A copy would hide such a change behind new hashes.
+    """
+    encoded_series = {
+        name: encode_values([*values.tolist(), *[math.nan] * (leader.step - len(values))])
+        for name, values in series.items()
+    }
+    steps = Segment(leader.run_key, 0, leader.step, leader.head, (), {}, None, {}, is_last=False)
+    steps = replace(steps, series=encoded_series)
+    if rehashed(steps, spec.model, first_hash(leader.run_key))[1] != leader.head:
+        return None
+    follower_steps = as_steps_of(steps, spec, first_hash(spec.run_key))
+    return Branch(
+        follower_steps, encode(Checkpoint(spec.run_key, leader.step, follower_steps.head, state))
+    )
