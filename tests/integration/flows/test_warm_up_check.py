@@ -1,12 +1,15 @@
 """A saved warm-up is checked against a run from step 0, before any other run starts from it."""
 
+import json
 import random
 from pathlib import Path
 
 import pytest
 
 import quorumlab
-from tests.support.commands.projects import ran, write
+from quorumlab.sim_core.errors import Interrupted
+from quorumlab.tasks.execution.warm_ups.check import Checker
+from tests.support.commands.projects import attempt, ran, write
 from tests.support.model_oracle.cases import seed_of
 
 # No checkpoint notices a private variable of Python. Only a cap that binds uses what is counted there.
@@ -157,3 +160,39 @@ def test_policy_without_an_effect_does_not_vouch_for_itself_at_another_point():
     done = ran(*SWEEP, "simulation.steps=12", "parameters.base=0,10", "intervention.cap=4,50,5")
     expected = [by_hand(r, cap) for cap in (4, 50, 5) for r in (0, 1)]
     assert done.values("relief") == [0] * 6 + expected
+
+
+def test_first_replicates_get_every_policy_before_the_other_warm_ups_are_simulated(
+    tmp_path_factory,
+):
+    order = tmp_path_factory.mktemp("outside") / "order.txt"
+    town = TOWN.replace("* DAYS", "* self.day").replace('"log.txt"', repr(str(order)))
+    write({"town.py": town})
+    done = ran(*SWEEP, "simulation.steps=12", "intervention.cap=5,6", "experiment.replicates=12")
+    assert done.values("relief") == [by_hand(r, cap) for cap in (5, 6) for r in range(12)]
+    assert shared(done) == 12 * 8
+    ended = [line.rpartition(" ")[0] for line in order.read_text().splitlines()]
+    assert ended.index(f"{seed_of(1, 9)} 5") < ended.index(f"{seed_of(1, 10)} 6")
+
+
+def test_command_that_is_stopped_in_the_check_leaves_no_follower_and_checks_again(monkeypatch):
+    def stop(*_):
+        raise Interrupted("stopped in the check")
+
+    write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
+    with monkeypatch.context() as patch:
+        patch.setattr(Checker, "check", stop)
+        words = ("simulation.steps=12", "intervention.cap=5,6,7", "experiment.name=e")
+        assert attempt(*SWEEP, *words).code == Interrupted.exit_code
+    assert DIFFERS in sweep((5, 6, 7), name="e").said
+
+
+def test_other_policies_share_the_warm_ups_of_leaders_whose_policy_fails():
+    write({"town.py": TOWN.replace("* DAYS", "* self.day * (self.cap - 6) / (self.cap - 6)")})
+    words = ("simulation.steps=12", "intervention.cap=4,6,5", "experiment.replicates=6")
+    assert attempt(*SWEEP, *words, "experiment.name=e").code
+    runs = json.loads(Path("workspace/experiments/e/summary.json").read_text())["runs"]
+    finished = [run for run in runs if run["state"] == "finished"]
+    expected = [by_hand(r, cap) for cap in (4, 5) for r in range(6)]
+    assert [run["metrics"]["relief"] for run in finished] == pytest.approx(expected)
+    assert any(run["steps_shared"] for run in finished)
