@@ -149,8 +149,8 @@ class Phases:
         groups = self._first_groups() if self._stored is None else self._groups
         stored = self._stored = StoredWarmUps(self._session, groups[0][0][0].model)
         due = defaultdict[Trust, list[RunSpec]](list)
-        for wave, *_ in groups:
-            due[self._trust_of(wave[0])] += wave
+        for spec in chain.from_iterable(waves[0] for waves in groups):
+            due[self._trust_of(spec)].append(spec)
         ready = {spec.run_key for trust in due for spec in self._ready(trust, due[trust], stored)}
         # After a refusal no run follows another, so all waves can start.
         specs = self._take(lambda spec: spec.run_key in ready or bool(self._trust_of(spec).refusal))
