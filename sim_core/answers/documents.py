@@ -14,9 +14,9 @@ from quorumlab.sim_core.answers.comparisons.rankings import ranking_sentence
 from quorumlab.sim_core.answers.comparisons.tables import why_left_out
 from quorumlab.sim_core.answers.comparisons.verdicts import sentence_of
 from quorumlab.sim_core.answers.further import subject_of
-from quorumlab.sim_core.inference.differences import POWER
 from quorumlab.sim_core.inference.findings import Report
 from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.significance.power import POWER
 from quorumlab.sim_core.inference.uncertainty.ranges import Spread
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN
 

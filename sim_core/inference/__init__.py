@@ -17,7 +17,8 @@ Terms
   the *baseline* in one metric. A *finding* is a verdict or an effect that shows a difference.
 - A *fact* is a difference that is the same in every run, and so needs no test.
 - The *smallest effect* is the smallest difference that matters to the user.
-- A `Caution` is a reason to doubt one claim (`caution_kinds`). A *warning* is about all results of an experiment.
+- A `Caution` is a reason to doubt one claim (`caution_kinds`). A *warning* is about all results
+  of an experiment.
 
 The order of events
 -------------------
@@ -26,8 +27,8 @@ The order of events
 
 1. `question_columns` chooses the metrics, and makes a `Column` of each (`column`).
 2. For each point and metric, `pairing` decides which runs are compared with which runs of the
-   baseline. `differences` chooses the test, and computes it.
-3. `differences.holm_with_priority` adjusts the p-values of the family.
+   baseline. `differences` chooses the test, which the package `significance` computes.
+3. `significance.holm` adjusts the p-values of the family.
 4. `judging` decides each verdict, by the rule in `verdicts`. It adds the `cautions`, and withdraws
    a verdict that missing runs could overturn. With uncertain inputs, `over_draws` decides instead.
 5. `ranking` finds the points that can be the best, and the package `sweeps` finds the effects of
@@ -40,6 +41,4 @@ verdict is `better`.
 
 `changes` compares results and times with earlier ones, and `descriptive` has the statistics of
 figures.
-
-The modules import scipy.stats only inside functions, because its import takes about a second.
 """

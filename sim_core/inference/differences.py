@@ -1,4 +1,4 @@
-"""The tests of a difference in one metric, their adjustment as a family, and their power.
+"""Estimate the difference between two samples, and choose its test from `significance`.
 
 The functions here see only arrays. `pairing.py` chooses the values, and `judging.py` turns the
 result into a verdict. `difference_of` takes the first case that fits:
@@ -8,32 +8,31 @@ result into a verdict. `difference_of` takes the first case that fits:
     the difference has no variance          `_constant`: equal, mere copies, or the sign test
     anything else                           the paired t test, or else Welch's
 
-The t tests count only as far as Hall's correction for skewness agrees (`../skewness.py`). A test of
-ranks would not compare means. docs/explanation/statistics.md has the formulas and the sources.
+A test of ranks would not compare means. docs/explanation/statistics.md has the formulas and the
+sources.
 """
 
 from __future__ import annotations
 
 import math
-from bisect import bisect_left
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
-from quorumlab.sim_core.inference.skewness import SumOfMeans
+from quorumlab.sim_core.inference.significance.exact_tests import (
+    fisher_p,
+    interval_of_shares,
+    mcnemar_p,
+)
+from quorumlab.sim_core.inference.significance.t_tests import TTest, paired_t_test, welch_test
 from quorumlab.sim_core.results.events import (
     ROUNDING,
     Values,
     are_events,
     is_constant,
     scale_of,
-    share_interval,
 )
-from quorumlab.sim_core.results.means.intervals import t_quantile
 
 
 class SignificanceTest(StrEnum):
@@ -152,37 +151,31 @@ def p_of_lead(
     >>> round(p_of_lead(a, b, is_paired=True, is_binary=False), 4)
     0.0371
     """
-    from scipy import special
-
     if min(len(values), len(others)) < 2:
         return 1.0
-    if is_binary and is_paired:
-        return float(special.bdtr(int((values < others).sum()), int((values != others).sum()), 0.5))
     if is_binary:
-        from scipy import stats
-
-        return float(stats.fisher_exact(_counts(values, others), alternative="greater").pvalue)
+        exact_p = mcnemar_p if is_paired else fisher_p
+        return exact_p(values, others, "greater")
     scale = scale_of(values, others)
     values = values / scale
     others = others / scale
-    lead = _mean_difference(values, others, n_folds, is_paired=is_paired)
+    lead = _t_test(values, others, n_folds, is_paired=is_paired)
     if lead.error <= ROUNDING:
-        return 0.5 ** len(values) if lead.value > ROUNDING and not is_constant(others) else 1.0
-    return lead.p / 2 if lead.value > 0 else 1 - lead.p / 2
+        return 0.5 ** len(values) if lead.estimate > ROUNDING and not is_constant(others) else 1.0
+    one_tail = float(lead.p) / 2
+    return one_tail if lead.estimate > 0 else 1 - one_tail
 
 
-def _mean_difference(
-    values: Values, baseline: Values, n_folds: int | None, *, is_paired: bool
-) -> SumOfMeans:
-    """Return the difference of two means with its noise.
+def _t_test(values: Values, baseline: Values, n_folds: int | None, *, is_paired: bool) -> TTest:
+    """Return the t test that suits two samples.
 
     Folds share their training data, so their mean is less certain than that of independent runs.
     Its variance gets the correction of Nadeau and Bengio (2003).
     """
-    difference = SumOfMeans.of([values - baseline] if is_paired else [values, -baseline])
+    test = paired_t_test(values, baseline) if is_paired else welch_test(values, baseline)
     if n_folds is None:
-        return difference
-    return difference._replace(error=difference.error * math.sqrt(1 + len(values) / (n_folds - 1)))
+        return test
+    return test._replace(error=test.error * math.sqrt(1 + len(values) / (n_folds - 1)))
 
 
 def _estimates(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
@@ -200,66 +193,6 @@ def _estimates(values: Values, baseline: Values, *, is_paired: bool) -> Differen
         squares = (n_values - 1) * values.var(ddof=1) + (n_baseline - 1) * baseline.var(ddof=1)
         estimate = replace(estimate, sd=math.sqrt(squares / (n_values + n_baseline - 2)))
     return estimate
-
-
-def holm(p_values: Sequence[float | None]) -> list[float | None]:
-    """Adjust p-values with Holm's (1979) method. None means untested and stays None.
-
-    >>> [round(p, 3) for p in holm([0.01, 0.04, 0.03])]
-    [0.03, 0.06, 0.06]
-    """
-    tested = np.array([p for p in p_values if p is not None], dtype=np.float64)
-    order = np.argsort(tested)
-    adjusted = np.empty_like(tested)
-    adjusted[order] = np.maximum.accumulate(tested[order] * np.arange(len(tested), 0, -1))
-    values = iter(np.minimum(adjusted, 1.0).tolist())
-    return [None if p is None else next(values) for p in p_values]
-
-
-class Family(NamedTuple):
-    """The numbers of tests that `holm_with_priority` adjusts for."""
-
-    n_main: int
-    """The tests of the main outcomes, which are adjusted among themselves."""
-    n_all: int
-    """The number of all tests, which a minor outcome is adjusted for."""
-
-    @classmethod
-    def of(cls, p_values: Sequence[float | None], places: Sequence[int | None]) -> Family:
-        """Count the tests that have a p-value."""
-        tested = [place for p, place in zip(p_values, places, strict=True) if p is not None]
-        return cls(sum(place is not None for place in tested), len(tested))
-
-
-def holm_with_priority(
-    p_values: Sequence[float | None], places: Sequence[int | None]
-) -> list[float | None]:
-    """Adjust the tests of the main outcomes among themselves, and the others among all.
-
-    `places` holds the index of each test's outcome, from 0, or None for a minor outcome. Some
-    models report dozens of metrics, with the important ones first. Beyond the first six, later
-    outcomes therefore get smaller parts of the error rate (Holm 1979, with weights). The
-    family-wise error rate stays the same, because the order does not depend on the effects.
-
-    >>> holm_with_priority([0.01, 0.02, 0.001], [0, 1, None])
-    [0.02, 0.02, 0.003]
-    >>> [round(p, 3) for p in holm_with_priority([0.01, 0.01], [0, 23])]
-    [0.013, 0.013]
-    """
-    adjusted = holm(p_values)
-    main = [
-        (p / weight, weight, index)
-        for index, (p, place) in enumerate(zip(p_values, places, strict=True))
-        if p is not None and place is not None
-        for weight in [min(1.0, EQUAL_OUTCOMES / (place + 1))]
-    ]
-    remaining_weight = sum(weight for _, weight, _ in main)
-    running_max = 0.0
-    for ratio, weight, index in sorted(main):
-        running_max = max(running_max, ratio * max(remaining_weight, weight))
-        adjusted[index] = min(1.0, running_max)
-        remaining_weight = remaining_weight - weight
-    return adjusted
 
 
 def variance_saved(values: Values, baseline: Values) -> float | None:
@@ -293,69 +226,37 @@ def _means(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
 def _tested(
     estimate: Difference, values: Values, baseline: Values, alpha: float, n_folds: int | None
 ) -> Difference:
-    """Add the result of a t test and the effect size to a difference.
-
-    A correction factor makes Cohen's d unbiased (Hedges 1981). The factor is undefined for one
-    degree of freedom.
-    """
-    effect = None
-    method = SignificanceTest.PAIRED_T if estimate.is_paired else SignificanceTest.WELCH
-    difference = _mean_difference(values, baseline, n_folds, is_paired=estimate.is_paired)
-    low, high = difference.interval(alpha)
-    degrees = estimate.n - 1 if estimate.is_paired else estimate.n + estimate.n_baseline - 2
-    if degrees > 1 and estimate.difference is not None and estimate.sd:
-        half = degrees / 2
-        factor = math.exp(math.lgamma(half) - math.lgamma(half - 0.5)) / math.sqrt(half)
-        effect = factor * estimate.difference / estimate.sd
+    """Add the result of a t test and the effect size to a difference."""
+    test = _t_test(values, baseline, n_folds, is_paired=estimate.is_paired)
+    low, high = test.interval(alpha)
     return replace(
-        estimate, test=method, ci_low=low, ci_high=high, p=difference.p, effect_size=effect
+        estimate,
+        test=SignificanceTest.PAIRED_T if estimate.is_paired else SignificanceTest.WELCH,
+        ci_low=float(low),
+        ci_high=float(high),
+        p=float(test.p),
+        effect_size=_effect_size(estimate),
     )
 
 
+def _effect_size(estimate: Difference) -> float | None:
+    """Return Cohen's d without its bias (Hedges 1981). It is undefined for one degree of freedom."""
+    freedom = estimate.n - 1 if estimate.is_paired else estimate.n + estimate.n_baseline - 2
+    if freedom <= 1 or estimate.difference is None or not estimate.sd:
+        return None
+    half = freedom / 2
+    correction = math.exp(math.lgamma(half) - math.lgamma(half - 0.5)) / math.sqrt(half)
+    return correction * estimate.difference / estimate.sd
+
+
 def _exact(estimate: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
-    """Test a difference of two shares: those of the events, or of the pairs that each point wins.
-
-    The interval combines the exact intervals of the two shares (Zou and Donner 2008).
-    """
-    from scipy.special import bdtr  # the import of scipy.stats would delay the answer by a second
-
-    n_values = estimate.n
-    n_baseline = estimate.n_baseline
+    """Add the result of an exact test to a difference of two shares."""
     if estimate.is_paired:
-        method = SignificanceTest.MCNEMAR
-        count = int((values > baseline).sum())
-        baseline_count = int((values < baseline).sum())
-        p = (
-            min(1.0, 2 * float(bdtr(min(count, baseline_count), count + baseline_count, 0.5)))
-            if count + baseline_count
-            else 1.0
-        )
+        test, p = SignificanceTest.MCNEMAR, mcnemar_p(values, baseline)
     else:
-        from scipy import stats
-
-        method = SignificanceTest.FISHER
-        count = int(values.sum())
-        baseline_count = int(baseline.sum())
-        p = float(stats.fisher_exact(_counts(values, baseline)).pvalue)
-    (low, high) = share_interval(count, n_values, alpha)
-    (other_low, other_high) = share_interval(baseline_count, n_baseline, alpha)
-
-    def distance(end: float, other_end: float) -> float:
-        gap = abs(end - count / n_values)
-        other_gap = abs(other_end - baseline_count / n_baseline)
-        # A pair that one side wins is lost to the other, so paired shares are opposed.
-        odds = end * other_end / max((1 - end) * (1 - other_end), ROUNDING)
-        correlation = -math.sqrt(min(odds, 1)) if estimate.is_paired else 0.0
-        return math.sqrt(gap**2 + other_gap**2 - 2 * correlation * gap * other_gap)
-
-    below = distance(low, other_high)
-    above = distance(high, other_low)
-    centre = count / n_values - baseline_count / n_baseline
-    return replace(estimate, test=method, p=p, ci_low=centre - below, ci_high=centre + above)
-
-
-def _counts(*samples: Values) -> NDArray[np.int64]:
-    return np.array([[values.sum(), len(values) - values.sum()] for values in samples], np.int64)
+        test, p = SignificanceTest.FISHER, fisher_p(values, baseline)
+    low, high = interval_of_shares(values, baseline, alpha, is_paired=estimate.is_paired)
+    return replace(estimate, test=test, p=p, ci_low=low, ci_high=high)
 
 
 def _constant(estimate: Difference, *, are_copies: bool) -> Difference:
@@ -367,44 +268,3 @@ def _constant(estimate: Difference, *, are_copies: bool) -> Difference:
     if are_copies:
         return replace(estimate, test=SignificanceTest.COPIES)
     return replace(estimate, test=SignificanceTest.SIGN, p=2 * 0.5**estimate.n)
-
-
-EQUAL_OUTCOMES = 6
-"""The first six outcomes have equal parts of the error rate. See `holm_with_priority`."""
-POWER = 0.8
-MAX_REPLICATES = 1_000_000
-MAX_NONCENTRALITY = 37.0
-"""Effect over its standard error beyond which the noncentral t distribution underflows."""
-
-
-def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool) -> int | None:
-    """Return the number of replicates that a t test needs to detect `effect` with 80 % power.
-
-    The result counts pairs, or the replicates of each of the two points. It is None if more than a
-    million are needed.
-
-    Args:
-        effect: The smallest relevant effect. Do not pass the observed effect, because observed
-            power adds nothing to the p-value (Hoenig and Heisey 2001).
-        sd: The standard deviation of the paired differences, or within each of the two samples.
-        alpha: The significance level of the two-sided test.
-        is_paired: Whether the test is paired.
-
-    >>> replicates_needed(0.5, 1.0, alpha=0.05, is_paired=True)
-    34
-    """
-    if sd == 0:
-        return 2
-    from scipy.special import nctdtr  # each call of scipy.stats costs fifty of these
-
-    def is_enough(n: int) -> bool:
-        shift = effect / sd * math.sqrt(n if is_paired else n / 2)
-        if shift > MAX_NONCENTRALITY and n > 3:
-            return True
-        freedom = n - 1 if is_paired else 2 * n - 2
-        # one tail: the other adds nothing at such powers, and is NaN for some n (scipy 1.17)
-        return bool(nctdtr(freedom, -shift, -t_quantile(freedom, alpha)) >= POWER)
-
-    numbers = range(2, MAX_REPLICATES + 1)
-    index = bisect_left(numbers, True, key=is_enough)
-    return numbers[index] if index < len(numbers) else None

@@ -32,8 +32,8 @@ from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.cautions import Evidence, could_be_turned, missing_runs
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
-from quorumlab.sim_core.inference.differences import Family
 from quorumlab.sim_core.inference.question import Question
+from quorumlab.sim_core.inference.significance.holm import Family
 from quorumlab.sim_core.inference.verdicts import (
     FINDINGS,
     Verdict,

@@ -27,7 +27,6 @@ import numpy as np
 
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
-from quorumlab.sim_core.inference.differences import Family, holm_with_priority
 from quorumlab.sim_core.inference.factors import (
     PointResult,
     factors_of,
@@ -43,6 +42,7 @@ from quorumlab.sim_core.inference.pairing import (
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.question_columns import columns_of, metrics_of
 from quorumlab.sim_core.inference.ranking import MIN_POINTS, Ranking, rank_points
+from quorumlab.sim_core.inference.significance.holm import Family, holm_with_priority
 from quorumlab.sim_core.inference.sweeps.analysis import sweep_of
 from quorumlab.sim_core.inference.sweeps.effect import Sweep
 from quorumlab.sim_core.inference.sweeps.layout import layout_of

@@ -22,7 +22,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.inference.skewness import cautious_t
+from quorumlab.sim_core.inference.significance.t_tests import t_test
 from quorumlab.sim_core.results.events import (
     ROUNDING,
     Values,
@@ -31,7 +31,6 @@ from quorumlab.sim_core.results.events import (
     is_constant,
     scale_of,
 )
-from quorumlab.sim_core.results.means.intervals import t_quantile
 from quorumlab.sim_core.settings.design import UntilConfig
 
 
@@ -140,11 +139,6 @@ def _can_win(values: Values, n_first: int, n_points: int, race: Race) -> NDArray
 
 
 def _is_above_zero(rows: Values, alpha: float) -> NDArray[np.bool_]:
-    """Return which rows of positive mean differ from 0 by both tests of `skewness.py`."""
-    n = rows.shape[1]
-    means = rows.mean(axis=1)
-    deviations = rows - means[:, None]
-    errors = np.maximum(rows.std(axis=1, ddof=1) / math.sqrt(n), ROUNDING)
-    skewness = (deviations**3).sum(axis=1) / (n * errors) ** 3
-    is_clear = cautious_t(means / errors, skewness) >= t_quantile(n - 1, alpha)
-    return np.asarray(is_clear | (errors <= ROUNDING))
+    """Return which rows of positive mean differ from 0."""
+    test = t_test(rows)
+    return np.asarray((test.p <= alpha) | (test.error <= ROUNDING))

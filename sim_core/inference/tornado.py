@@ -12,7 +12,8 @@ from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.differences import difference_of
 from quorumlab.sim_core.inference.over_draws import complete_draws
 from quorumlab.sim_core.inference.pairing import mean_of
-from quorumlab.sim_core.inference.skewness import SumOfMeans
+from quorumlab.sim_core.inference.significance.t_tests import t_test
+from quorumlab.sim_core.results.events import scale_of
 
 
 class Swing(NamedTuple):
@@ -103,5 +104,6 @@ def _is_clear_without_pairs(column: Column, signs: Mapping[str, int], level: flo
     samples = [sign * column.finite[label] for label, sign in signs.items()]
     if min(map(len, samples)) < 2:
         return False
-    total = SumOfMeans.of(samples)
-    return total.p < level if total.error else bool(total.value)
+    scale = scale_of(*samples)
+    total = t_test(*(sample / scale for sample in samples))
+    return bool(total.p < level if total.error else total.estimate)

@@ -14,12 +14,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from quorumlab.sim_core.inference.differences import (
-    EXACT,
-    Difference,
-    SignificanceTest,
-    replicates_needed,
-)
+from quorumlab.sim_core.inference.differences import EXACT, Difference, SignificanceTest
+from quorumlab.sim_core.inference.significance.power import replicates_needed
 from quorumlab.sim_core.settings.metrics.meanings import Direction
 
 

@@ -31,8 +31,8 @@ from quorumlab.sim_core.answers.of_study import FIGURES
 from quorumlab.sim_core.answers.point_tables import are_numbered, settings_of, with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.figures.charts.browser import vega_script
-from quorumlab.sim_core.inference.differences import POWER
 from quorumlab.sim_core.inference.factors import point_results
+from quorumlab.sim_core.inference.significance.power import POWER
 from quorumlab.sim_core.inference.verdicts import MIN_MEAN
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults

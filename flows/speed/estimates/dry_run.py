@@ -16,7 +16,7 @@ from quorumlab.flows.speed.estimates.storage import measure_storage
 from quorumlab.flows.speed.estimates.totals import Totals, estimate
 from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.flows.terminal.activity import say_what_is_shared
-from quorumlab.sim_core.inference.uncertainty.inputs import column_in_words, factor_in_words
+from quorumlab.sim_core.answers.distributions import column_in_words, factor_in_words
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import narrator_of, planner_of

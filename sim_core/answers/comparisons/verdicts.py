@@ -21,8 +21,9 @@ from quorumlab.sim_core.answers.statements import Claim, Statement, stated
 from quorumlab.sim_core.inference.caution_kinds import Cautions, Circumstance
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.comparison import Comparison
-from quorumlab.sim_core.inference.differences import MAX_REPLICATES, Difference, SignificanceTest
+from quorumlab.sim_core.inference.differences import Difference, SignificanceTest
 from quorumlab.sim_core.inference.ranking import Ranking
+from quorumlab.sim_core.inference.significance.power import MAX_REPLICATES
 from quorumlab.sim_core.inference.uncertainty.ranges import Spread
 from quorumlab.sim_core.inference.verdicts import (
     EXPLAINED,

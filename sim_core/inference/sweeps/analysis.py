@@ -19,8 +19,8 @@ import numpy as np
 
 from quorumlab.sim_core.inference.caution_kinds import Confounded
 from quorumlab.sim_core.inference.column import Column
-from quorumlab.sim_core.inference.differences import EQUAL_OUTCOMES, holm_with_priority
 from quorumlab.sim_core.inference.pairing import mean_of
+from quorumlab.sim_core.inference.significance.holm import EQUAL_OUTCOMES, holm_with_priority
 from quorumlab.sim_core.inference.sweeps.effect import (
     Block,
     FactorEffect,

@@ -20,7 +20,7 @@ those of Brunner, Dette and Munk (1997). For shared seeds, they lie between thos
 Greenhouse and Geisser (1959).
 
 The cubes of the same rows give the skewness of any such sum. Every test first reduces each value to
-the size that Hall's correction supports (`inference/skewness.py`), so two points get the p-value of their
+the size that Hall's correction supports (`significance/skewness.py`), so two points get the p-value of their
 verdict.
 """
 
@@ -36,7 +36,8 @@ import numpy as np
 
 from quorumlab.sim_core.inference.column import Column
 from quorumlab.sim_core.inference.pairing import Key
-from quorumlab.sim_core.inference.skewness import cautious_reach, cautious_t, p_of_t
+from quorumlab.sim_core.inference.significance.skewness import cautious_reach, cautious_t
+from quorumlab.sim_core.inference.significance.t_tests import p_of_t
 from quorumlab.sim_core.results.events import ROUNDING, Values
 from quorumlab.sim_core.results.means.intervals import t_quantile
 

@@ -25,7 +25,7 @@ from enum import StrEnum
 
 import numpy as np
 
-from quorumlab.sim_core.inference.skewness import p_of_t
+from quorumlab.sim_core.inference.significance.t_tests import p_of_t
 from quorumlab.sim_core.inference.sweeps.estimates import Estimates, averaging
 from quorumlab.sim_core.inference.sweeps.lines import Codes
 from quorumlab.sim_core.results.events import Values

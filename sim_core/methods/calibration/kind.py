@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NoReturn
 
+from quorumlab.sim_core.answers.distributions import factor_in_words
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.inference.uncertainty.inputs import factor_in_words
 from quorumlab.sim_core.methods.calibration.method import CalibrationMethod
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.kind import Kind

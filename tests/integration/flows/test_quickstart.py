@@ -10,10 +10,11 @@ import pytest
 
 from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.built_in.engine.metrics import Metrics
-from quorumlab.sim_core.inference.differences import difference_of, holm
+from quorumlab.sim_core.inference.differences import difference_of
 from quorumlab.sim_core.inference.pairing import Key, RunValues, sample
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
+from quorumlab.sim_core.inference.significance.holm import holm
 from quorumlab.sim_core.inference.verdicts import Verdict
 from tests.support.commands.inline import call, own_environment, run_inline
 

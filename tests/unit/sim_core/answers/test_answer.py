@@ -176,7 +176,7 @@ def test_copies_are_facts_only_for_a_model_without_randomness(n, details, questi
         for x, v in (("a", 2.0), ("b", 5.0))
         for r in range(n)
     ]
-    assert compare(runs, "ab", question).rows()[0]["verdict"] == verdict
+    assert compare(runs, "ab", question).verdicts.comparisons[0].verdict == verdict
 
 
 def test_timing_does_not_make_copies_a_fact():

@@ -15,10 +15,10 @@ from quorumlab.sim_core.inference.differences import (
     Difference,
     SignificanceTest,
     difference_of,
-    holm,
-    replicates_needed,
     variance_saved,
 )
+from quorumlab.sim_core.inference.significance.holm import holm
+from quorumlab.sim_core.inference.significance.power import replicates_needed
 from quorumlab.sim_core.inference.verdicts import Verdict, verdict_of
 from quorumlab.sim_core.results.means.intervals import Interval, in_words
 from quorumlab.sim_core.settings.metrics.meanings import Direction

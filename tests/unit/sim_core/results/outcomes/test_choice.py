@@ -8,7 +8,7 @@ import pytest
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.comparisons.tables import explanations
 from quorumlab.sim_core.answers.documents import comparison_rows, document_of
-from quorumlab.sim_core.inference.differences import holm_with_priority
+from quorumlab.sim_core.inference.significance.holm import holm_with_priority
 from quorumlab.sim_core.methods.sweep.wording import on_comparison
 from quorumlab.sim_core.settings.metrics.meanings import Meanings, Metric
 from tests.support.statistics.courses import LEVELS, SERIES, STEPS, T, rate, runs_with_series

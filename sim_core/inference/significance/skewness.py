@@ -22,14 +22,9 @@ Hall, P. (1992). On the removal of skewness by transformation. JRSS B 54, 221-22
 
 from __future__ import annotations
 
-import math
-from collections.abc import Sequence
-from typing import NamedTuple
-
 import numpy as np
 
 from quorumlab.sim_core.results.events import Values
-from quorumlab.sim_core.results.means.intervals import t_quantile
 
 
 def cautious_t(t: float | Values, skewness: float | Values) -> Values:
@@ -37,17 +32,6 @@ def cautious_t(t: float | Values, skewness: float | Values) -> Values:
     slope = skewness * t / 3
     corrected = t * (1 + slope + slope**2 / 3) + skewness / 6
     return np.asarray(np.clip(np.sign(t) * corrected, 0, np.abs(t)))
-
-
-def p_of_t(size: Values, freedom: float | Values) -> Values:
-    """Return the two-sided p-value for the size of a t statistic.
-
-    >>> p_of_t(np.array(4.303), 2).round(3).item()
-    0.05
-    """
-    from scipy.special import stdtr
-
-    return np.asarray(2 * stdtr(freedom, -size))
 
 
 def cautious_reach(quantile: float | Values, skewness: float | Values) -> Values:
@@ -66,45 +50,3 @@ def cautious_reach(quantile: float | Values, skewness: float | Values) -> Values
     root = np.cbrt(1 - skewness * shifted)
     # The inverse of the cubic, in a form that does not divide by the skewness.
     return np.asarray(np.maximum(quantile, 3 * shifted / (root**2 + root + 1)))
-
-
-class SumOfMeans(NamedTuple):
-    """The sum of the means of independent samples. To subtract a mean, negate its sample."""
-
-    value: float
-    error: float
-    """The standard error."""
-    freedom: float
-    """The degrees of freedom of Welch and Satterthwaite."""
-    skewness: float
-
-    @classmethod
-    def of(cls, samples: Sequence[Values]) -> SumOfMeans:
-        """Return the sum for samples that have at least two values each."""
-        means = [float(sample.mean()) for sample in samples]
-        variance = 0.0
-        third_moment = 0.0
-        uncertainty = 0.0
-        for sample, mean in zip(samples, means, strict=True):
-            n = len(sample)
-            deviations = sample - mean
-            squares = deviations**2
-            own_variance = float(squares.sum()) / (n - 1) / n
-            variance += own_variance
-            third_moment += float(squares @ deviations) / n**3
-            uncertainty += own_variance**2 / (n - 1)
-        if not uncertainty:
-            return cls(sum(means), 0.0, 1.0, 0.0)
-        error = math.sqrt(variance)
-        return cls(sum(means), error, variance**2 / uncertainty, third_moment / error**3)
-
-    @property
-    def p(self) -> float:
-        """The two-sided p-value for a true sum of 0: the larger one of the two tests."""
-        return float(p_of_t(cautious_t(self.value / self.error, self.skewness), self.freedom))
-
-    def interval(self, alpha: float) -> tuple[float, float]:
-        """Return the true sums that either test accepts at the error rate `alpha`."""
-        quantile = float(t_quantile(self.freedom, alpha))
-        below, above = cautious_reach(quantile, np.array([-self.skewness, self.skewness])).tolist()
-        return self.value - below * self.error, self.value + above * self.error
