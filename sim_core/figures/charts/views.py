@@ -48,6 +48,7 @@ from quorumlab.sim_core.figures.tables.over_factors import (
     middles_of_bins,
     over_factors,
 )
+from quorumlab.sim_core.figures.tables.point_means import numbers_of
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable, Kind
 from quorumlab.sim_core.figures.tables.wording import titled_layout
@@ -272,7 +273,7 @@ class Views:
     def _metric_for_page(self, name: str) -> Spec:
         subject = self._subject(name)
         display = self._display(name)
-        numbers = display.means[0].numbers
+        numbers = numbers_of(display.means[0])
         means = drawable(numbers["value"])
         columns: dict[str, Any] = {
             "mean": means,

@@ -26,14 +26,14 @@ from quorumlab.sim_core.figures.tables.marks import (
     runs_per_point,
     theory_once,
 )
-from quorumlab.sim_core.figures.tables.point_means import (
-    CellMeans,
-    axis_of,
-    cell_means,
-    single_runs,
-)
+from quorumlab.sim_core.figures.tables.point_means import cell_means, numbers_of, single_runs
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable, Kind
-from quorumlab.sim_core.figures.tables.wording import values_axis, with_asked_ends
+from quorumlab.sim_core.figures.tables.wording import (
+    axis_of,
+    on_ratios,
+    values_axis,
+    with_asked_ends,
+)
 from quorumlab.sim_core.inference.sweeps.layout import Layout
 from quorumlab.sim_core.inference.sweeps.lines import Codes
 from quorumlab.sim_core.inference.sweeps.scattered import bins_of
@@ -58,8 +58,8 @@ MISSING_OR_INFINITE = f"{MISSING} or infinite"
 class Display(NamedTuple):
     """The display choices for a figure's cell means. They do not depend on the factors' roles."""
 
-    means: list[CellMeans]
-    """One for each entry."""
+    means: list[pd.DataFrame]
+    """The `cell_means` of each entry."""
     axis: Axis
     shows_intervals: bool
     on_intervals: str
@@ -80,15 +80,10 @@ class Display(NamedTuple):
 def display_of(subject: Subject) -> Display:
     """Return the means of a figure's cells, and the choices that follow from them."""
     means = [cell_means(subject, entry) for entry in subject.entries]
-    of_runs = [
-        entry_means.numbers
-        for entry_means, entry in zip(means, subject.entries, strict=True)
-        if not entry.is_theory
-    ]
-    value, low, high, sizes = (
-        np.concatenate([numbers[name] for numbers in of_runs])
-        for name in ("value", "low", "high", "runs")
+    of_runs = pd.concat(
+        frame for frame, entry in zip(means, subject.entries, strict=True) if not entry.is_theory
     )
+    value, low, high, sizes = of_runs[["value", "low", "high", "runs"]].to_numpy().T
     has_infinity = is_infinite([value, low, high]).any()
     value, low, high = drawable([value, low, high])
     layout = subject.arrangement.layout
@@ -113,16 +108,14 @@ def display_of(subject: Subject) -> Display:
         first = runs.groupby("label").head(MAX_DOTS // len(subject.labels))
         dots = {str(label): values.tolist() for label, values in first.groupby("label")["value"]}
     is_log = "y" in subject.log or (is_plain and layout.is_grid and _is_crowded(value, runs))
-    drawn = np.concatenate(
-        [*(entry_means.numbers["value"] for entry_means in means), *dots.values()]
-    )
+    drawn = np.concatenate([*(frame["value"] for frame in means), *dots.values()])
     drawn = with_asked_ends(subject, drawn, np.concatenate([low, high]))
     axis = axis_of(subject, drawable(drawn), runs, is_log=is_log)
     shows_intervals = bool(len(widths)) and not (has_groups or on_intervals)
     on_runs = runs_per_point(sizes)
     if has_infinity:
         on_runs += f"; {MISSING_OR_INFINITE}"
-    elif any(numbers["missing"].any() for numbers in of_runs) or np.isnan(value).any():
+    elif of_runs["missing"].any() or np.isnan(value).any():
         on_runs += f"; {MISSING}"
     return Display(means, axis, shows_intervals, on_intervals, dots, has_groups, on_runs)
 
@@ -191,11 +184,11 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
     on_apart = (
         "" if kind == "scatter" else subject.on_apart("bar" if kind == "columns" else "curve")
     )
-    on_ratios = dict.fromkeys(note for means in display.means for note in means.notes)
+    remarks = on_ratios(display.means)
     has_ends = kind in ("curves", "columns")
-    on_ratios |= dict.fromkeys(subject.on_lacking_ends(rows) if has_ends else ())
+    remarks += subject.on_lacking_ends(rows) if has_ends else []
     if kind == "scatter" and subject.estimate.errorbar not in (None, "none"):
-        on_ratios["the dots of a sample have no error bars"] = None
+        remarks.append("the dots of a sample have no error bars")
     if kind == "columns":
         axis = replace(axis, has_zero=axis.scale != "log")
     return FigureTable(
@@ -205,7 +198,7 @@ def over_factors(subject: Subject, kind: Kind, display: Display | None = None) -
         subject.entries,
         axis,
         map_title(subject) if kind == "map" else subject.heading,
-        subject.all_notes([on_marks, on_apart, display.on_runs], *on_ratios),
+        subject.all_notes([on_marks, on_apart, display.on_runs], *remarks),
         factor_axis(factor, is_log="x" in subject.log) if has_axis(factor) else None,
         shows_intervals=has_ends and display.shows_intervals and not is_pooled,
         on_intervals=display.on_intervals if kind == "curves" and not is_pooled else "",
@@ -261,9 +254,7 @@ def stacked_bars(subject: Subject, *, is_whole: bool) -> FigureTable:
     words = ["shares", subject.on_apart("bar")]
     if subject.is_pooled.any():
         words[0] += f", averaged over {arrangement.names(arrangement.averaged)}"
-    words.append(
-        runs_per_point(np.concatenate([entry_means.numbers["runs"] for entry_means in means]))
-    )
+    words.append(runs_per_point(np.concatenate([frame["runs"] for frame in means])))
     if rows["missing"].any() or rows["value"].isna().any():
         words.append(MISSING)
     axis = Axis("share", least=0, most=1)
@@ -296,9 +287,7 @@ def phases(subject: Subject) -> FigureTable:
     on_marks = ["the most frequent value among the runs", subject.on_apart("cell")]
     if subject.is_pooled.any():
         on_marks[0] += f", over all {arrangement.names(arrangement.averaged)}"
-    on_marks.append(
-        runs_per_point(np.concatenate([entry_means.numbers["runs"] for entry_means in means]))
-    )
+    on_marks.append(runs_per_point(np.concatenate([frame["runs"] for frame in means])))
     if rows["missing"].any() or rows["value"].isna().any():
         on_marks.append(MISSING)
     rows = rows.astype({"runs": int, "missing": int})
@@ -306,11 +295,11 @@ def phases(subject: Subject) -> FigureTable:
     return FigureTable("phases", rows, arrangement, entries, Axis("share"), subject.heading, notes)
 
 
-def _of_marks(subject: Subject, means: Sequence[CellMeans]) -> list[Numbers]:
+def _of_marks(subject: Subject, means: Sequence[pd.DataFrame]) -> list[Numbers]:
     mark_numbers = []
     for entry_means in means:
         sums = MarkSums(subject, n_places=1)
-        columns = {name: values[:, np.newaxis] for name, values in entry_means.numbers.items()}
+        columns = {name: values[:, np.newaxis] for name, values in numbers_of(entry_means).items()}
         sums.add(np.arange(len(subject.labels)), columns)
         mark_numbers.append(sums.numbers())
     return mark_numbers
@@ -334,8 +323,10 @@ def _dots(subject: Subject, display: Display) -> pd.DataFrame:
     keys = [middles, *arrangement.layout.codes[:, arrangement.panels].T]
     parts = []
     for place, means in enumerate(display.means):
-        rows = subject.rows(np.arange(len(middles)), place).assign(is_pooled=False, **means.numbers)
-        values = drawable(means.numbers["value"])
+        rows = subject.rows(np.arange(len(middles)), place).assign(
+            is_pooled=False, **numbers_of(means)
+        )
+        values = drawable(means["value"])
         effects = pd.Series(
             values if arrangement.panels else effects_of(subject, arrangement.x, values)
         )

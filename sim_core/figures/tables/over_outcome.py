@@ -14,9 +14,9 @@ import pandas as pd
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
 from quorumlab.sim_core.figures.tables.finite import on_infinity
 from quorumlab.sim_core.figures.tables.marks import Subject, estimate_in_words, runs_per_point
-from quorumlab.sim_core.figures.tables.point_means import axis_of, cell_means, single_runs
+from quorumlab.sim_core.figures.tables.point_means import cell_means, numbers_of, single_runs
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
-from quorumlab.sim_core.figures.tables.wording import with_asked_ends
+from quorumlab.sim_core.figures.tables.wording import axis_of, on_ratios, with_asked_ends
 from quorumlab.sim_core.inference.sweeps.lines import group_codes
 
 MAX_WITH_INTERVALS = 100
@@ -43,7 +43,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     arrangement = subject.arrangement
     layout = arrangement.layout
     of_x = replace(subject, entries=(across,), controls=None, title="")
-    x = cell_means(of_x, across).numbers
+    x = numbers_of(cell_means(of_x, across))
     means = [cell_means(subject, entry) for entry in subject.entries]
     cells = np.arange(len(subject.labels))
     extra_columns = {"x": x["value"], "x_low": x["low"], "x_high": x["high"]}
@@ -51,7 +51,9 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
     if len(hidden) == 1 and layout.factors[hidden[0]].is_number and layout.is_grid:
         extra_columns["place"] = layout.codes[:, hidden[0]].astype(float)
     parts = [
-        subject.rows(cells, place).assign(is_pooled=False, **entry_means.numbers, **extra_columns)
+        subject.rows(cells, place).assign(
+            is_pooled=False, **numbers_of(entry_means), **extra_columns
+        )
         for place, entry_means in enumerate(means)
     ]
     rows = pd.concat(parts, ignore_index=True).astype({"runs": int, "missing": int})
@@ -81,7 +83,6 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
             (subject, "value", ["low", "high"], "y"),
         )
     )
-    on_ratios = dict.fromkeys(note for entry_means in means for note in entry_means.notes)
     return FigureTable(
         "pairs",
         rows,
@@ -89,7 +90,7 @@ def over_outcome(subject: Subject, across: Entry) -> FigureTable:
         subject.entries,
         y_axis,
         f"{subject.heading} over {subject.source.words.title_of_result(across.name, with_unit=False) or across.name}",
-        subject.all_notes(words, *on_ratios, *on_infinity(rows)),
+        subject.all_notes(words, *on_ratios(means), *on_infinity(rows)),
         x_axis,
         shows_intervals=shows_intervals,
     )

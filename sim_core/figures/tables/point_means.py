@@ -1,7 +1,7 @@
-"""The estimate of an entry at each cell, or its ratio to the control's estimate.
+"""Map the runs of a figure to a frame with a row for each cell.
 
-Means and their intervals are those of the answer (`results/means/intervals.py`), and `inference/estimates.py`
-computes the other estimators and error bars. Nothing is averaged here.
+Means and their intervals are those of the answer (`results/means/intervals.py`).
+`inference/descriptive` computes the other estimators, their error bars and the ratios.
 """
 
 from __future__ import annotations
@@ -9,17 +9,14 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.figures.tables.axes import Axis, drawable
-from quorumlab.sim_core.figures.tables.marks import UNBOUNDED, ZERO_CONTROL, Subject, settings_of
+from quorumlab.sim_core.figures.tables.axes import drawable
+from quorumlab.sim_core.figures.tables.marks import Subject, settings_of
 from quorumlab.sim_core.figures.tables.table import Entry
 from quorumlab.sim_core.figures.tables.values import evaluated, formula_of, values_of
-from quorumlab.sim_core.figures.tables.wording import values_axis
 from quorumlab.sim_core.inference.descriptive.estimates import relative
 from quorumlab.sim_core.inference.descriptive.ratios import Pairs, divided, ratios_of
 from quorumlab.sim_core.results.events import Values
@@ -29,53 +26,70 @@ from quorumlab.sim_core.results.means.per_draw import per_draw
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.runs.run_row import ENDED, State
 
-
-class CellMeans(NamedTuple):
-    """An entry at each cell."""
-
-    numbers: dict[str, Values]
-    """`value`, `low`, `high`, `runs`, and `missing` for the number of runs without a value."""
-    notes: list[str]
+NUMBERS = ["value", "low", "high", "runs", "missing"]
+"""The columns that a mark is drawn from. `missing` counts the runs without a value."""
 
 
-def cell_means(subject: Subject, entry: Entry) -> CellMeans:
-    """Return an entry's numbers at each cell of a figure."""
-    if entry.is_theory:
-        return _of_theory(subject, entry)
-    labels = subject.labels
-    means = subject.source.means_of_survivors(entry.name)
-    # A run that has not ended yet does not count as a missing value.
-    runs = (run for run in per_draw(subject.source.runs) if run.state in ENDED)
-    n_missing = Counter(run.label for run in runs if not _has_value(run, entry.name))
-    fields = {"value": "mean", "low": "ci_low", "high": "ci_high", "runs": "n"}
-    numbers = {name: _column(means, labels, field) for name, field in fields.items()}
-    numbers["missing"] = np.array([n_missing[label] for label in labels], dtype=float)
-    estimate = subject.estimate
-    if estimate.needs_runs:
-        numbers |= estimates_at(subject, entry, labels)
-    if estimate.errorbar == "none":
-        numbers |= dict.fromkeys(("low", "high"), np.full(len(labels), np.nan))
-    if subject.controls is None:
-        return CellMeans(numbers, [])
+def cell_means(subject: Subject, entry: Entry) -> pd.DataFrame:
+    """Return the `NUMBERS` of an entry at each cell, relative to the controls if there are any.
+
+    Two more columns say why a ratio lacks its value (`has_zero_control`) or its interval
+    (`is_unbounded`).
+    """
+    means = _of_theory(subject, entry) if entry.is_theory else _of_runs(subject, entry)
+    means = means.assign(has_zero_control=False, is_unbounded=False)
+    if subject.controls is None or entry.is_theory:
+        return means
     controls = subject.controls.labels
-    if estimate.needs_runs or estimate.errorbar == "none":
+    if subject.estimate.needs_runs or subject.estimate.errorbar == "none":
         divisors = estimates_at(subject, entry, controls)["value"]
-        numbers |= relative(numbers, divisors, estimate)
-        return CellMeans(numbers, [ZERO_CONTROL] if (divisors == 0).any() else [])
-    samples, of_controls = (
-        Samples(*(drawable(_column(means, point_labels, field)) for field in ("n", "mean", "sd")))
-        for point_labels in (labels, controls)
+        ratios = relative(numbers_of(means), divisors, subject.estimate)
+        return means.assign(**ratios, has_zero_control=divisors == 0)
+    return means.assign(**_ratios_of_means(subject, entry, controls))
+
+
+def numbers_of(means: pd.DataFrame) -> dict[str, Values]:
+    """Return the `NUMBERS` of `cell_means` as arrays."""
+    return {name: means[name].to_numpy(float, copy=True) for name in NUMBERS}
+
+
+def _of_runs(subject: Subject, entry: Entry) -> pd.DataFrame:
+    labels = subject.labels
+    intervals = subject.source.means_of_survivors(entry.name)
+    # A run that has not ended yet does not count as a missing value.
+    ended = (run for run in per_draw(subject.source.runs) if run.state in ENDED)
+    n_missing = Counter(run.label for run in ended if not _has_value(run, entry.name))
+    means = pd.DataFrame(
+        {
+            "value": _column(intervals, labels, "mean"),
+            "low": _column(intervals, labels, "ci_low"),
+            "high": _column(intervals, labels, "ci_high"),
+            "runs": _column(intervals, labels, "n"),
+            "missing": [float(n_missing[label]) for label in labels],
+        }
     )
-    ratios = ratios_of(samples, of_controls, _pairs(subject, entry.name, controls))
+    if subject.estimate.needs_runs:
+        means = means.assign(**estimates_at(subject, entry, labels))
+    return means.assign(low=np.nan, high=np.nan) if subject.estimate.errorbar == "none" else means
+
+
+def _ratios_of_means(subject: Subject, entry: Entry, controls: Sequence[str]) -> dict[str, Values]:
+    """Return the columns that change when each mean is divided by that of its control."""
+    labels = subject.labels
+    intervals = subject.source.means_of_survivors(entry.name)
+    of_cells, of_controls = (
+        Samples(*(drawable(_column(intervals, points, field)) for field in ("n", "mean", "sd")))
+        for points in (labels, controls)
+    )
+    ratios = ratios_of(of_cells, of_controls, _pairs(subject, entry.name, controls))
     is_control = np.array(labels) == np.array(controls)
-    numbers["value"] = divided(numbers["value"], _column(means, controls, "mean"))
-    numbers["low"] = np.where(is_control, np.nan, ratios.low)
-    numbers["high"] = np.where(is_control, np.nan, ratios.high)
-    notes = {
-        ZERO_CONTROL: of_controls.mean == 0,
-        UNBOUNDED: ratios.is_unbounded & (of_controls.mean != 0) & ~is_control,
+    return {
+        "value": divided(_column(intervals, labels, "mean"), _column(intervals, controls, "mean")),
+        "low": np.where(is_control, np.nan, ratios.low),
+        "high": np.where(is_control, np.nan, ratios.high),
+        "has_zero_control": of_controls.mean == 0,
+        "is_unbounded": ratios.is_unbounded & (of_controls.mean != 0) & ~is_control,
     }
-    return CellMeans(numbers, [note for note, holds in notes.items() if holds.any()])
 
 
 def estimates_at(subject: Subject, entry: Entry, labels: Sequence[str]) -> dict[str, Values]:
@@ -96,20 +110,6 @@ def single_runs(subject: Subject, entry: Entry, labels: Sequence[str] = ()) -> p
     return values_of([run for run in runs if run.state == State.FINISHED], entry.name).dropna()
 
 
-def axis_of(subject: Subject, values: Values, runs: pd.DataFrame, *, is_log: bool) -> Axis:
-    """Return the axis for the values. Intervals are cut at 0 only if no single run is negative.
-
-    Args:
-        subject: The resolved contents of the figure.
-        values: The values that the axis must show.
-        runs: The single runs, with the column `value`.
-        is_log: Whether to use a logarithmic scale.
-    """
-    axis = values_axis(subject, values, is_log=is_log)
-    is_signed = (runs["value"] < 0).any() and subject.estimate.estimator not in ("sd", "rms")
-    return replace(axis, least=-np.inf) if axis.least == 0 and is_signed else axis
-
-
 def _has_value(run: RunRecord, metric: str) -> bool:
     value = run.metrics.get(metric)
     return run.state == State.FINISHED and value is not None and not math.isnan(value)
@@ -119,7 +119,7 @@ def _column(means: Mapping[str, Interval], labels: Sequence[str], field: str) ->
     return np.array([getattr(means[label], field) for label in labels], dtype=float)
 
 
-def _of_theory(subject: Subject, entry: Entry) -> CellMeans:
+def _of_theory(subject: Subject, entry: Entry) -> pd.DataFrame:
     formula = formula_of(entry.name, ())
 
     def at(labels: Sequence[str]) -> Values:
@@ -129,10 +129,9 @@ def _of_theory(subject: Subject, entry: Entry) -> CellMeans:
     values = at(subject.labels)
     if subject.controls is not None:
         values = divided(values, at(subject.controls.labels))
-    nothing = np.full(len(values), np.nan)
-    zeros = np.zeros(len(values))
-    numbers = {"value": values, "low": nothing, "high": nothing, "runs": zeros, "missing": zeros}
-    return CellMeans(numbers, [])
+    return pd.DataFrame(
+        {"value": values, "low": np.nan, "high": np.nan, "runs": 0.0, "missing": 0.0}
+    )
 
 
 def _pairs(subject: Subject, metric: str, controls: Sequence[str]) -> Pairs:

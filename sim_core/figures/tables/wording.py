@@ -16,10 +16,11 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
+import pandas as pd
 
 from quorumlab.sim_core.figures.tables.arrangement import Arrangement
 from quorumlab.sim_core.figures.tables.axes import Axis, metric_label, number_axis
-from quorumlab.sim_core.figures.tables.marks import Subject
+from quorumlab.sim_core.figures.tables.marks import UNBOUNDED, ZERO_CONTROL, Subject
 from quorumlab.sim_core.figures.tables.source import Source
 from quorumlab.sim_core.figures.tables.table import Entry, FigureTable
 from quorumlab.sim_core.figures.words import NAMES, Words, in_words
@@ -65,6 +66,27 @@ def with_heading(factor: Factor, level: Any, between: str = " = ") -> str:
     if is_name or level in factor.titles_of_values or not factor.heading:
         return factor.label(level)
     return f"{factor.heading}{between}{factor.label(level)}"
+
+
+def axis_of(subject: Subject, values: Values, runs: pd.DataFrame, *, is_log: bool) -> Axis:
+    """Return the axis for the values. Intervals are cut at 0 only if no single run is negative.
+
+    Args:
+        subject: The resolved contents of the figure.
+        values: The values that the axis must show.
+        runs: The single runs, with the column `value`.
+        is_log: Whether to use a logarithmic scale.
+    """
+    axis = values_axis(subject, values, is_log=is_log)
+    is_signed = (runs["value"] < 0).any() and subject.estimate.estimator not in ("sd", "rms")
+    return replace(axis, least=-np.inf) if axis.least == 0 and is_signed else axis
+
+
+def on_ratios(means: Sequence[pd.DataFrame]) -> list[str]:
+    """Return the notes on ratios that lack a value or an interval, given the `cell_means`."""
+    notes = {"has_zero_control": ZERO_CONTROL, "is_unbounded": UNBOUNDED}
+    needed = (note for frame in means for flag, note in notes.items() if frame[flag].any())
+    return list(dict.fromkeys(needed))
 
 
 def values_axis(subject: Subject, values: Values, *, is_log: bool) -> Axis:
