@@ -466,7 +466,7 @@ cases:
       - >-
         run -m --model flu.py:Flu parameters.size=100,200 simulation.steps=6 experiment.replicates=16 experiment.name=e
         'uncertainty.factors={parameters.beta: {distribution: lognormal, mean: 1, sd: 0.2}}'
-        'parameters.gamma=${calc:${parameters.beta} / 3}'
+        parameters.beta=1 'parameters.gamma=${calc:${parameters.beta} / 3}'
       - compare e --metric 'max(ill)' --metric 'max(ill)>50' --percentile 75
       - sensitivity e
   until:
@@ -496,7 +496,7 @@ cases:
     steps:
       - >-
         calibrate --model flu.py:Flu simulation.steps=4 experiment.name=e calibrate.data=observed.csv calibrate.noise=poisson
-        calibrate.runs=100 calibrate.batch=50 calibrate.draws=100 'calibrate.factors={parameters.beta: {low: 0.3, high: 2}}'
+        calibrate.runs=200 calibrate.batch=100 calibrate.draws=1000 'calibrate.factors={parameters.beta: {low: 0.3, high: 2}}'
     show: [estimates, predictions]
   intervention:
     groups: [engine, names]
@@ -580,7 +580,7 @@ cases:
     groups: [inference, frame, names]
     files: *results
     steps:
-      - compare results.csv --metric accuracy:higher --json out.json --csv out.csv
+      - compare results.csv --point optimiser,rate --seed seed --metric accuracy:higher --json out.json --csv out.csv
       - compare results.csv --point optimiser --seed seed,rate --metric accuracy --baseline sgd
       - plot results.csv --x rate --y accuracy --color optimiser -o figure.csv
 
@@ -598,4 +598,4 @@ cases:
     files: *shop
     steps:
       - run -m --model shop.py:shop parameters.tills=1,2 experiment.replicates=3 experiment.name=e tracking=mlflow_local
-      - compare mlflow:e --metric wait
+      - compare mlflow:shop --metric wait
