@@ -11,7 +11,6 @@ from rich.console import Console
 from typer import Argument, Option
 
 from quorumlab.flows.cli.options import DEFAULT_WORKSPACE, RESULTS, WorkspaceOption
-from quorumlab.sim_core.answers.documents import comparison_rows, document_of
 from quorumlab.sim_core.errors import UserError
 
 app = typer.Typer()
@@ -184,9 +183,8 @@ def compare(
             report, metadata = compare_stored(
                 ledger, experiments, Console(highlight=False), **options
             )
-    from quorumlab.sim_core.system.folders.workspace import (
-        write_whole,  # imported late to keep --help fast
-    )
+    from quorumlab.sim_core.answers.documents import comparison_rows, document_of
+    from quorumlab.sim_core.system.folders.workspace import write_whole
 
     if json_file is not None:
         document = json.dumps(

@@ -29,3 +29,16 @@ def test_importing_the_model_has_no_effects(tmp_path: Path):
     process = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
     assert process.returncode == 0, process.stderr
     assert json.loads(process.stdout) == [True, 1, []]
+
+
+def test_help_imports_no_slow_library(tmp_path: Path):
+    code = (
+        "import sys; from quorumlab.flows.cli.main import application\n"
+        "application(); print(*sys.modules)"
+    )
+    process = subprocess.run(
+        [sys.executable, "-c", code], capture_output=True, text=True, cwd=tmp_path
+    )
+    assert "quorumlab.flows.cli.commands.compare" in process.stdout, process.stderr
+    slow = {"numpy", "pandas", "scipy", "sqlalchemy", "hydra", "prefect", "mlflow", "ray"}
+    assert not slow & set(process.stdout.split())
