@@ -45,6 +45,7 @@ from quorumlab.sim_core.answers.further import (
     on_last_values,
     on_ranges,
 )
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import Answer, Claim, Statement, said_once, stated
 from quorumlab.sim_core.answers.sweeps import sentences
 from quorumlab.sim_core.answers.sweeps.answer import answer_of_sweep, of_response
@@ -73,34 +74,35 @@ COUNTED = {
 }
 
 
-def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
+def answer_of(report: Report, limit: int = MAX_FINDINGS, names: Names = PLAIN) -> Answer:
     """Return the answer, with at most `limit` differences from the baseline."""
     step = AT_LAST_STEP if report.outcomes.are_at_last_step else ""
-    further = list(map(stated, [*on_curves(report), *on_inputs(report)]))
+    baseline = names.mention(report.verdicts.baseline)
+    further = list(map(stated, [*on_curves(report, names), *on_inputs(report, names)]))
     if report.distributions.means:
-        means = said_once(_of_one_point(report))
+        means = said_once(_of_one_point(report, names))
         legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
         if report.outcomes.are_exact:
             legend = "There is only one point, and the model uses no random numbers."
-        notes = *(tuple(on_ranges(report)) or (legend,)), *on_last_values(report)
-        return Answer(f"{report.verdicts.baseline}{step}", (*means, *further), notes)
+        notes = *(tuple(on_ranges(report, names)) or (legend,)), *on_last_values(report)
+        return Answer(f"{baseline}{step}", (*means, *further), notes)
     if report.is_sweep and report.sweep is not None:
         # The effects of a factor do not show how it changes the difference between two scenarios.
         of_scenarios = [tornado for tornado in report.tornados if tornado.scenarios]
-        return answer_of_sweep(
-            report, report.sweep, [*of_tornados(of_scenarios[:limit], report.names), *further]
-        )
+        swings = of_tornados(of_scenarios[:limit], report.names, names)
+        return answer_of_sweep(report, report.sweep, [*swings, *further], names)
     comparisons = report.beside_rankings.comparisons
     reported = [comparison for comparison in comparisons if _is_told(comparison)]
     findings = most_significant(reported, limit)
     # An uncertain comparison may get a sentence with its chances, but it has found no difference.
     differences = [comparison for comparison in reported if comparison.verdict != Verdict.UNCERTAIN]
     leading, ranking_notes = _leading_rankings(report)
-    tradeoff = of_tradeoff(report.tradeoff) if report.tradeoff else []
+    tradeoff = of_tradeoff(report.tradeoff, names) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
-    statements = of_tornados(report.tornados[:limit], report.names)
+    statements = of_tornados(report.tornados[:limit], report.names, names)
     statements += tradeoff if is_priced else []
-    statements += [*map(of_ranking, leading), *ranking_notes, *([] if is_priced else tradeoff)]
+    statements += [of_ranking(ranking, names) for ranking in leading]
+    statements += [*ranking_notes, *([] if is_priced else tradeoff)]
     statements += _other_metrics(report, differences)
     sweep = report.sweep
     if sweep is not None and len(sweep.layout.factors) > 1:
@@ -110,23 +112,21 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
             if response.metric in [*report.best][:1] and response.shown
         ]
         statements += [
-            of_response(sweep, response, sentences.on_response(sweep, response))
+            of_response(sweep, response, sentences.on_response(sweep, response), names)
             for response in ranked
         ]
-    statements += map(statement_of, _by_metric(findings, report))
+    statements += [statement_of(finding, names) for finding in _by_metric(findings, report)]
     is_part = len(comparisons) < len(report.verdicts.comparisons)
     omitted = [comparison for comparison in reported if comparison not in findings]
     if omitted:
         statements.append(Statement(f"and {_counted(omitted)}{_scope(omitted, is_part=is_part)}"))
-    statements += _without_finding(comparisons, has_rankings=bool(leading), is_part=is_part)
+    statements += _without_finding(comparisons, names, has_rankings=bool(leading), is_part=is_part)
     statements += further
-    heading = (
-        "Which point is best?" if leading else f"Compared with {report.verdicts.baseline}{step}"
-    )
+    heading = "Which point is best?" if leading else f"Compared with {baseline}{step}"
     return Answer(
         heading,
         tuple(said_once(statements)),
-        tuple(_notes(report, comparisons)),
+        tuple(_notes(report, comparisons, names)),
         _legend(report, comparisons),
     )
 
@@ -169,7 +169,7 @@ def _mean(metric: str, interval: Interval, unit: str) -> Claim:
     return Claim(f"{metric} is {in_words(interval)} on average, in {interval.n:,} {unit}s")
 
 
-def _of_one_point(report: Report) -> Iterator[Statement]:
+def _of_one_point(report: Report, names: Names) -> Iterator[Statement]:
     for metric, interval in report.distributions.means.items():
         column = report.outcomes.columns[metric]
         unit = "measurement" if column.batch_sizes else "run"
@@ -179,7 +179,7 @@ def _of_one_point(report: Report) -> Iterator[Statement]:
         claim = _mean(subject, interval, unit)
         if column.is_exact and interval.n == 1 and interval.mean is not None:
             claim = Claim(f"{subject} is {interval.mean:,.6g}")
-        yield stated(claim, caveats_of(column.reading_cautions(report.verdicts.baseline)))
+        yield stated(claim, caveats_of(column.reading_cautions(report.verdicts.baseline), names))
 
 
 def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
@@ -237,7 +237,7 @@ def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Compar
 
 
 def _without_finding(
-    comparisons: Sequence[Comparison], *, has_rankings: bool, is_part: bool
+    comparisons: Sequence[Comparison], names: Names, *, has_rankings: bool, is_part: bool
 ) -> list[Statement]:
     """Describe the comparisons that found no difference, or count them if there are many."""
     rest = [comparison for comparison in comparisons if not _is_told(comparison)]
@@ -249,7 +249,7 @@ def _without_finding(
             :MAX_OTHERS
         ]
     named += [comparison for comparison in rest if comparison.verdict == Verdict.UNTESTED][:1]
-    lines += map(statement_of, named)
+    lines += [statement_of(comparison, names) for comparison in named]
     rest = [comparison for comparison in rest if all(comparison is not other for other in named)]
     if not rest:
         return lines
@@ -266,10 +266,8 @@ def _without_finding(
     baseline = rest[0].baseline
     scope = _scope(rest, is_part=is_part)
     which = "other" if len(rest) < len(comparisons) else "all"
-    return [
-        *lines,
-        Statement(f"{which} comparisons with {baseline}{scope}: {counted}", points=(baseline,)),
-    ]
+    text = f"{which} comparisons with {names.mention(baseline)}{scope}: {counted}"
+    return [*lines, Statement(text, points=(baseline,))]
 
 
 def _scope(counted: Sequence[Comparison], *, is_part: bool) -> str:
@@ -310,9 +308,9 @@ def _why_untested(comparison: Comparison) -> str:
     return IDENTICAL
 
 
-def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
+def _notes(report: Report, shown: Sequence[Comparison], names: Names) -> Iterator[str]:
     yield from on_last_values(report)
-    yield from on_ranges(report)
+    yield from on_ranges(report, names)
     yield from filter(None, [_legend(report, shown)])
     yield from on_few_replicates(_sizes_of_tested_findings(report))
     if not report.rankings and not report.tornados and report.n_points >= MIN_POINTS:
@@ -320,7 +318,7 @@ def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
     if report.verdicts.nearer_baseline and shown:
         point, neighbour = report.verdicts.nearer_baseline
         yield (
-            f"Note: {point} differs from the baseline in two factors. To isolate one of them, "
+            f"Note: {names.mention(point)} differs from the baseline in two factors. To isolate one of them, "
             f"run compare with --baseline={shell.quote(neighbour)}"
         )
 

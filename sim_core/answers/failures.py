@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.text.causes import cause_of, last_printed_error
-from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import counted, shortened, without_logins
 
 MAX_CAUSES = 5
@@ -64,4 +63,4 @@ def _where(labels: Sequence[str], names: Names) -> str:
     ]
     if shared:
         return f" at {len(labels):,} points with {', '.join(shared)}"
-    return f" at {names.in_text(some(labels))}"
+    return f" at {names.some(labels)}"

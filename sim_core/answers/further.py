@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.answers.comparisons.cautions import caveats_of
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.statements import Claim, Statement, stated
 from quorumlab.sim_core.inference.descriptive.bands import Bands
 from quorumlab.sim_core.inference.findings import Report
@@ -29,20 +30,22 @@ MUCH = 0.2
 FEW_DRAWS = 1_000
 
 
-def on_curves(report: Report) -> Iterator[Claim]:
+def on_curves(report: Report, names: Names) -> Iterator[Claim]:
     """Yield the steps at which the curves of the first series differ from the baseline's."""
     for bands in report.distributions.bands[:1]:
         for label in list(bands.differences)[:MAX_CURVES]:
-            words = f"on average, {bands.metric} with {label} {_course(bands, label)}"
+            course = _course(bands, label, names)
+            words = f"on average, {bands.metric} with {names.mention(label)} {course}"
             yield Claim(words, (label, bands.baseline), *span_notes(bands.grid.width))
 
 
-def _course(bands: Bands, label: str) -> str:
+def _course(bands: Bands, label: str, names: Names) -> str:
+    baseline = names.mention(bands.baseline)
     spans = [(side, _when(bands, first, last)) for side, first, last in bands.spans(label)]
     if not spans:
-        return f"differs clearly from {bands.baseline} at no {bands.unit}"
+        return f"differs clearly from {baseline} at no {bands.unit}"
     (side, when), *later = spans[:MAX_SPANS]
-    parts = [f"is {side} than with {bands.baseline} {when}", *map(" ".join, later)]
+    parts = [f"is {side} than with {baseline} {when}", *map(" ".join, later)]
     parts += [f"differs in {len(spans) - MAX_SPANS} more spans"] if spans[MAX_SPANS:] else []
     return ", and ".join(parts)
 
@@ -52,7 +55,7 @@ def _when(bands: Bands, first: int, last: int) -> str:
     return f"at {start}" if first == last else f"from {start} to {end}"
 
 
-def on_inputs(report: Report) -> Iterator[Claim]:
+def on_inputs(report: Report, names: Names) -> Iterator[Claim]:
     """Yield the inputs that matter for the first open question, and the value of knowing them."""
     uncertainty = report.uncertainty
     if uncertainty is None:
@@ -71,13 +74,15 @@ def on_inputs(report: Report) -> Iterator[Claim]:
     for influence in [
         candidate for candidate in influences if max(candidate.shares.values()) >= NOTABLE
     ][:1]:
-        between = f"the difference in {influence.metric} between {influence.point} and {influence.baseline}"
         notable = {key: share for key, share in influence.shares.items() if share >= NOTABLE}
         named, share = _named(
             {report.names.short(key): percent(share) for key, share in notable.items()}
         )
-        subject = between if influence.baseline else influence.metric
         points = (influence.point, influence.baseline) if influence.baseline else ()
+        between = " and ".join(map(names.mention, points))
+        subject = influence.metric
+        if points:
+            subject = f"the difference in {subject} between {between}"
         if sum(influence.shares.values()) < MUCH:
             yield Claim(
                 f"no single input explains much of {subject}; the most is {named}", points, share
@@ -105,21 +110,21 @@ def _named(shares: Mapping[str, str]) -> tuple[str, str]:
     return ", ".join([*(claim.text for claim in before), last.words]), last.aside
 
 
-def of_tornados(tornados: Iterable[Tornado], names: FactorNames) -> list[Statement]:
+def of_tornados(tornados: Iterable[Tornado], factors: FactorNames, names: Names) -> list[Statement]:
     """Return a statement on the widest swing of each tornado."""
     return [
-        stated(Claim(_widest_swing(tornado, names)), caveats_of(tornado.cautions))
+        stated(Claim(_widest_swing(tornado, factors)), caveats_of(tornado.cautions, names))
         for tornado in tornados
     ]
 
 
-def _widest_swing(tornado: Tornado, names: FactorNames) -> str:
+def _widest_swing(tornado: Tornado, factors: FactorNames) -> str:
     first = tornado.swings[0]
     subject = subject_of(tornado)
     low, high = apart([first.low, first.high])
     if not tornado.is_clear:
         return f"no factor clearly moves {subject}. The widest swing is from {low} to {high}"
-    name = names.short(first.factor)
+    name = factors.short(first.factor)
     return f"{subject} depends most on {name}: from {low} at {first.low_at} to {high} at {first.high_at}"
 
 
@@ -140,7 +145,7 @@ def on_last_values(report: Report) -> Iterator[str]:
         )
 
 
-def on_ranges(report: Report) -> Iterator[str]:
+def on_ranges(report: Report, names: Names) -> Iterator[str]:
     """Yield notes on the meaning and the precision of ranges and chances."""
     uncertainty = report.uncertainty
     if uncertainty is None:
@@ -158,7 +163,7 @@ def on_ranges(report: Report) -> Iterator[str]:
         yield f"{text}, each the mean of {uncertainty.seeds} seeds. That leaves some of the model's randomness in them."
         for comparison, spread in spreads[:1]:
             yield (
-                f"In single runs, the difference in {comparison.metric} of {comparison.point} varies by "
+                f"In single runs, the difference in {comparison.metric} of {names.mention(comparison.point)} varies by "
                 f"{plain(spread.sd_inputs)} through the inputs, and by {plain(spread.sd_chance)} "
                 "through randomness (standard deviations)."
             )

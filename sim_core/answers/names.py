@@ -20,20 +20,21 @@ Outputs differ in who reads them, so there are three kinds of `Names`:
 | `Names.of` | coordinates | the same | the answer |
 | `Names.titled` | coordinates | the study's titles (`figures/words.py`) | the report, `paper/` and Prefect |
 
+A sentence gets its points from `mention` and `some` while it is built, and is not reworded afterwards.
+A command in a sentence takes the label itself, since users paste it.
+
 For example, `names.result("wait")` is "wait". With `titles: {wait: Waiting time $W$}`, it is "Waiting
 time W" for `Names.titled`.
 """
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from quorumlab.sim_core.answers.statements import Answer
 from quorumlab.sim_core.figures.words import Words
 from quorumlab.sim_core.inference.factors import (
     Factor,
@@ -47,12 +48,14 @@ from quorumlab.sim_core.inference.sweeps.layout import layout_of
 from quorumlab.sim_core.results.factor_names import names_of
 from quorumlab.sim_core.results.records.record import RunRecord, meanings_of
 from quorumlab.sim_core.runs.points.point_values import plain_name
+from quorumlab.sim_core.text.formatting import enclosed, first_few
 from quorumlab.sim_core.text.math_titles import as_plain
+from quorumlab.sim_core.text.messages import joined
 
 MAX_IN_A_TITLE = 4
 """A point with more factors gets no title from their titles."""
-MAY_BE_LABEL = re.compile(r"""(?<![=\w/'".+-])(?<!--baseline )\w[\w.+/-]*\w""")
-"""A word of a sentence. An option's value is excluded, since users may paste that command."""
+Earlier = Mapping[str, tuple[str, str]]
+"""For each label of a point's earlier runs: the point's own label, and words such as "before"."""
 
 
 class Pieces(NamedTuple):
@@ -66,8 +69,14 @@ class Pieces(NamedTuple):
 class Names:
     """The words for the factors, values, points and results of an experiment."""
 
-    def __init__(self, points: Sequence[PointResult] = (), titles: Words | None = None) -> None:
+    def __init__(
+        self,
+        points: Sequence[PointResult] = (),
+        titles: Words | None = None,
+        earlier: Earlier | None = None,
+    ) -> None:
         """Without `titles`, tables get labels and the names from the code."""
+        self._earlier = earlier or {}
         self._points = points
         self._titles = titles
         self._varying = varying_factors(points)
@@ -76,9 +85,9 @@ class Names:
         """The place of each point among the values of a factor."""
 
     @classmethod
-    def of(cls, records: Sequence[RunRecord]) -> Names:
+    def of(cls, records: Sequence[RunRecord], earlier: Earlier | None = None) -> Names:
         """Return the names of some runs, without titles."""
-        return cls(_points_of(records))
+        return cls(_points_of(records), earlier=earlier)
 
     @classmethod
     def titled(cls, records: Sequence[RunRecord]) -> Names:
@@ -201,36 +210,23 @@ class Names:
         words = (f"{self._varying[place].short_name} {text}" for place, text in values)
         return ", ".join(filter(None, [name, *words]))
 
-    def in_text(self, text: str) -> str:
-        """Return a sentence with words in place of labels. Brackets keep several values together."""
+    def mention(self, label: str) -> str:
+        """Return a point for a sentence. Brackets keep several pieces together: `(burnt, rain 2)`."""
+        if label in self._earlier:
+            point, when = self._earlier[label]
+            return f"{self.mention(point)} {when}"
+        name, values = self.pieces.get(label, Pieces(label))
+        words = self.words(label)
+        return f"({words})" if bool(name) + len(values) > 1 else words
 
-        def reworded(match: re.Match[str]) -> str:
-            name, values = self.pieces.get(match[0], Pieces(match[0]))
-            words = self.words(match[0])
-            is_in_brackets = f"({match[0]})" in text[max(0, match.start() - 1) : match.end() + 1]
-            return words if bool(name) + len(values) == 1 or is_in_brackets else f"({words})"
+    def in_list(self, label: str, prefix: str = "") -> str:
+        """Return a point as an item of a list, where no comma may stand outside brackets."""
+        mention = self.mention(label)
+        return enclosed(prefix + label) if mention == label else prefix + mention
 
-        return MAY_BE_LABEL.sub(reworded, text) if self.swept else text
-
-    def in_answer(self, answer: Answer) -> Answer:
-        """Return an answer with words in place of labels."""
-        statements = tuple(
-            statement._replace(
-                claim=self.in_text(statement.claim),
-                caution=self.in_text(statement.caution),
-                lead=self.in_text(statement.lead),
-                aside=self.in_text(statement.aside),
-                reference=self.in_text(statement.reference),
-            )
-            for statement in answer.statements
-        )
-        return replace(
-            answer,
-            heading=self.in_text(answer.heading),
-            statements=statements,
-            notes=tuple(map(self.in_text, answer.notes)),
-            legend=self.in_text(answer.legend),
-        )
+    def some(self, labels: Sequence[str]) -> str:
+        """Mention the points that `first_few` chooses, and count the rest."""
+        return joined(map(self.in_list, labels), limit=len(first_few(labels)))
 
     @cached_property
     def _titles_of_points(self) -> dict[str, str]:

@@ -21,7 +21,7 @@ from quorumlab.sim_core.answers.comparisons.verdicts import (
     statement_of,
 )
 from quorumlab.sim_core.answers.findings import Findings
-from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.of_points import FEW_ROWS, MARKS
 from quorumlab.sim_core.answers.statements import Answer, Statement
 from quorumlab.sim_core.answers.tables import MAX_ROWS, ReportTable, Row
@@ -93,14 +93,15 @@ def findings_of_changes(
             found.place_of(metric),
         ),
     )
+    names = Names.of(after, found.baselines)
     statements = [
         statement
         for metric in ranked[:MAX_METRICS]
-        for statement in _of_metric(by_metric[metric], found)
+        for statement in _of_metric(by_metric[metric], found, names)
     ]
     statements += _of_others(found, ranked, after)
     n_points = len({change.point for change in found.comparisons})
-    gaps = list(_gaps(found, before, after))
+    gaps = list(_gaps(found, before, after, names))
     if not statements:
         scope = ""
         if n_points < len({run.label for run in after}):
@@ -117,9 +118,8 @@ def findings_of_changes(
     is_many = len(moved) > FEW_ROWS
     layout = layout_of(points_of([*found.partners], after)) if is_many else None
     notes = (legend,) if moved else ()
-    answer = Answer(heading, (*statements, *map(Statement, gaps)), notes, legend)
     return Findings(
-        Names.of(after).in_answer(answer),
+        Answer(heading, (*statements, *map(Statement, gaps)), notes, legend),
         analyses={LEADING: by_metric[ranked[0]]} if ranked else {},
         tables=partial(_tables, moved, MAX_ROWS),
         short_tables=partial(_tables, moved, FEW_ROWS),
@@ -174,7 +174,9 @@ def _other_curves(regression: Regression, before: Runs, after: Runs) -> list[str
     )
 
 
-def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[Statement]:
+def _of_metric(
+    moved: Sequence[Comparison], regression: Regression, names: Names
+) -> Iterator[Statement]:
     """Yield a statement for each verdict on a metric, with the largest change as its example."""
     metric = moved[0].metric
     n_points = sum(comparison.metric == metric for comparison in regression.comparisons)
@@ -191,7 +193,7 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
         if comparison.metric == metric and not is_everywhere
     ]
     for comparison in overall:
-        yield _of_finding(comparison, regression, "on average over the points")
+        yield _of_finding(comparison, regression, names, "on average over the points")
     n_open = len(groups[Verdict.TOO_FEW])
     for verdict in verdicts:
         # The count must be that of `Regression.losses`.
@@ -201,21 +203,21 @@ def _of_metric(moved: Sequence[Comparison], regression: Regression) -> Iterator[
             more += f". At {n_slight:,} more, the loss is within the smallest effect"
         if n_open and verdict == verdicts[-1]:
             more += f". It is inconclusive at {n_open:,} more"
-        yield _of_finding(_largest(group), regression, _where(group, n_points), more)
+        yield _of_finding(_largest(group), regression, names, _where(group, n_points, names), more)
     unsettled = [groups[verdict] for verdict in UNSETTLED if groups[verdict]]
     for group in unsettled:
-        yield _without_finding(group, regression)
+        yield _without_finding(group, regression, names)
     if verdicts or overall or unsettled:
         return
     small = groups[Verdict.NO_DIFFERENCE]
     more = (
         f". At {len(small):,} more, the change is too small to matter" if n_open and small else ""
     )
-    yield _without_finding(groups[Verdict.TOO_FEW] or small, regression, more)
+    yield _without_finding(groups[Verdict.TOO_FEW] or small, regression, names, more)
 
 
 def _of_finding(
-    comparison: Comparison, regression: Regression, where: str, more: str = ""
+    comparison: Comparison, regression: Regression, names: Names, where: str, more: str = ""
 ) -> Statement:
     """Return a finding as a statement about its metric, since it may stand for several points."""
     reference = regression.references.get((comparison.point, comparison.metric))
@@ -223,16 +225,17 @@ def _of_finding(
     lead = f"{as_subject(comparison.words or comparison.metric)} is {comparison.verdict}"
     means, size = figures_of_finding(comparison, then)
     text = f"{lead} than {then} {where}: {means} ({size}){more}"
-    return Statement(text, worded(comparison.cautions), lead, comparison.verdict, aside=size)
+    caution = worded(comparison.cautions, names)
+    return Statement(text, caution, lead, comparison.verdict, aside=size)
 
 
 def _without_finding(
-    group: Sequence[Comparison], regression: Regression, more: str = ""
+    group: Sequence[Comparison], regression: Regression, names: Names, more: str = ""
 ) -> Statement:
     """Return the verdict on the largest of some changes, and count the others."""
     largest = _largest(group)
     reference = regression.references.get((largest.point, largest.metric), "before")
-    statement = statement_of(replace(largest, baseline=reference))
+    statement = statement_of(replace(largest, baseline=reference), names)
     if group[1:]:
         more = f". The verdict is the same at {counted(len(group) - 1, 'more point')}{more}"
     return statement._replace(claim=statement.claim + more)
@@ -242,9 +245,9 @@ def _largest(group: Sequence[Comparison]) -> Comparison:
     return max(group, key=lambda comparison: abs(comparison.found.difference or 0.0))
 
 
-def _where(group: Sequence[Comparison], n_points: int) -> str:
+def _where(group: Sequence[Comparison], n_points: int, names: Names) -> str:
     """Return where a verdict holds, and where its change is largest."""
-    point = _largest(group).point
+    point = names.mention(_largest(group).point)
     if len(group) == 1:
         return f"at {point}"
     points = "both" if n_points == 2 else f"all {n_points:,}"
@@ -253,40 +256,44 @@ def _where(group: Sequence[Comparison], n_points: int) -> str:
     return f"at {points} points; most at {point}"
 
 
-def on_losses(regression: Regression) -> list[str]:
+def on_losses(regression: Regression, names: Names = PLAIN) -> list[str]:
     """Return a sentence on each result that is worse, or has no value any more."""
-    return [*map(sentence_of, regression.losses), *_on_lost_values(regression)]
+    losses = [sentence_of(loss, names) for loss in regression.losses]
+    return [*losses, *_on_lost_values(regression, names)]
 
 
-def _on_lost_values(regression: Regression) -> list[str]:
-    return [f"{label} has no finite value of {name} any more" for label, name in regression.lost]
+def _on_lost_values(regression: Regression, names: Names) -> list[str]:
+    return [
+        f"{names.mention(label)} has no finite value of {metric} any more"
+        for label, metric in regression.lost
+    ]
 
 
-def notes_on(regression: Regression) -> list[str]:
+def notes_on(regression: Regression, names: Names = PLAIN) -> list[str]:
     """Return sentences on the points and metrics that could not be compared or decided."""
     gaps = {
-        "Points that only one of the two has": regression.unmatched,
+        "Points that only one of the two has": list(map(names.mention, regression.unmatched)),
         OTHER_UNITS: _unit_changes(regression),
         "Metrics without earlier values": regression.new_metrics,
         NO_DIRECTION: regression.undirected,
         NOT_RULED_OUT: [
-            f"{comparison.metric} of {comparison.point}"
+            f"{comparison.metric} of {names.mention(comparison.point)}"
             for comparison in regression.comparisons
             if comparison.verdict == Verdict.TOO_FEW
         ],
     }
-    return [f"{text}: {listed(names)}" for text, names in gaps.items() if names]
+    return [f"{text}: {listed(items)}" for text, items in gaps.items() if items]
 
 
 def _unit_changes(regression: Regression) -> list[str]:
     return [f"{name} ({was}, now {now})" for name, (was, now) in regression.other_units.items()]
 
 
-def in_brief(regression: Regression) -> str:
+def in_brief(regression: Regression, names: Names) -> str:
     """Return the leading change in a few words, such as `stock 50 → 30`, or "" if there is none."""
     changed = regression.changed
     if regression.lost and not any(map(is_worse, changed)):
-        return _on_lost_values(regression)[0]
+        return _on_lost_values(regression, names)[0]
     if not changed:
         return ""
     alike = [each for each in changed if is_worse(each) == is_worse(changed[0])]
@@ -309,7 +316,7 @@ def _evidence(comparison: Comparison) -> str:
     return "not tested" if comparison.p_adjusted is None else probability(comparison.p_adjusted)
 
 
-def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
+def _gaps(regression: Regression, before: Runs, after: Runs, names: Names) -> Iterator[str]:
     """Describe the results, points and metrics that only one of the two sets of runs has."""
     old_states = {(run.label, run.pairing): run.state for run in before}
     states = [
@@ -330,9 +337,9 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
     }
     for change, labels in changed.items():
         if len(labels) == 1:
-            yield f"1 run {change}s, at {some(labels)}"
+            yield f"1 run {change}s, at {names.some(labels)}"
         elif labels:
-            yield f"{len(labels):,} runs {change}, at {some([*dict.fromkeys(labels)])}"
+            yield f"{len(labels):,} runs {change}, at {names.some([*dict.fromkeys(labels)])}"
     curves = _other_curves(regression, before, after)
     if curves:
         yield f"the curve of {some(curves)} has changed before its last step"
@@ -347,18 +354,17 @@ def _gaps(regression: Regression, before: Runs, after: Runs) -> Iterator[str]:
         if name in new_metrics or not parse_expression(name)
     }
     if regression.lost and not changed["now fail"] and old_metrics <= new_metrics:
-        first, *others = _on_lost_values(regression)
+        first, *others = _on_lost_values(regression, names)
         yield f"{first}, and {len(others):,} more" if others else first
+    new = dict.fromkeys(run.label for run in after if run.label not in regression.partners)
     gone = dict.fromkeys(run.label for run in before if run.label not in kept)
     alone = {
-        "new points": [run.label for run in after if run.label not in regression.partners],
-        "points that are gone": list(map(Names.of(before).in_text, gone)),
-        "new metrics": sorted(new_metrics - old_metrics) if old_metrics else [],
-        "metrics that are gone": sorted(old_metrics - new_metrics) if new_metrics else [],
+        "new points": names.some([*new]),
+        "points that are gone": Names.of(before).some([*gone]),
+        "new metrics": some(sorted(new_metrics - old_metrics)) if old_metrics else "",
+        "metrics that are gone": some(sorted(old_metrics - new_metrics)) if new_metrics else "",
     }
-    parts = [
-        f"{heading}: {some([*dict.fromkeys(names)])}" for heading, names in alone.items() if names
-    ]
+    parts = [f"{heading}: {text}" for heading, text in alone.items() if text]
     if parts:
         yield "; ".join(parts)
 

@@ -8,6 +8,7 @@ from quorumlab.sim_core.answers.answer import MAX_FINDINGS
 from quorumlab.sim_core.answers.documents import document_of
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.further import of_tornados, on_inputs, subject_of
+from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.statements import Answer, Statement, stated
 from quorumlab.sim_core.answers.tables import ReportTable, Row
 from quorumlab.sim_core.inference.findings import Report
@@ -22,11 +23,13 @@ def findings_of_inputs(report: Report) -> Findings:
     tables = list(_tables(report))
     document = document_of(report)
     nothing = f"Nothing varies, runs are missing, or there are fewer than {FEWEST_DRAWS} draws."
-    texts = [claim.text for claim in on_inputs(report)] if tables else [nothing]
+    texts = [claim.text for claim in on_inputs(report, PLAIN)] if tables else [nothing]
     answer = Answer("Which input matters?", tuple(map(Statement, texts)), ())
     if report.tornados:
-        swings = of_tornados(report.tornados[:MAX_FINDINGS], report.names)
-        answer = Answer("Which factor matters?", (*swings, *map(stated, on_inputs(report))), ())
+        swings = of_tornados(report.tornados[:MAX_FINDINGS], report.names, PLAIN)
+        answer = Answer(
+            "Which factor matters?", (*swings, *map(stated, on_inputs(report, PLAIN))), ()
+        )
     return Findings(
         answer,
         tables=lambda _: tables,

@@ -149,9 +149,8 @@ def findings_of_points(
     sweep = report.sweep if report else None
     glance = None
     if report is not None:
-        answer = _with_settings(answer_of(report, MAX_STATEMENTS), points)
+        answer = _with_settings(answer_of(report, MAX_STATEMENTS, Names(points)), points)
         answer = replace(answer, notes=(*answer.notes, *meanings.notes))
-        answer = Names(points).in_answer(answer)
     if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
         glance = glance_at(sweep, {point.label: point.intervals for point in points})
     layout = sweep.layout if sweep else layout_of(points)

@@ -184,18 +184,19 @@ def some(labels: Sequence[str]) -> str:
     >>> some(["a", "b", "c"]), some(list("abcdefg"))
     ('a, b and c', 'a, b, c, d and 3 more')
     """
-    return joined(map(_enclosed, labels), limit=len(first_few(labels)))
+    return joined(map(enclosed, labels), limit=len(first_few(labels)))
 
 
 def first_few(labels: Sequence[str]) -> tuple[str, ...]:
     """Return the labels that `some` names."""
     named = tuple(labels if len(labels) == MAX_NAMED + 1 else labels[:MAX_NAMED])
-    while len(named) > 1 and sum(len(_enclosed(label)) for label in named) > MAX_NAMED_CHARACTERS:
+    while len(named) > 1 and sum(len(enclosed(label)) for label in named) > MAX_NAMED_CHARACTERS:
         named = named[:-1]
     return named
 
 
-def _enclosed(label: str) -> str:
+def enclosed(label: str) -> str:
+    """Return a label for a list, in brackets if it has a comma itself."""
     return f"({label})" if "," in label else label
 
 

@@ -172,24 +172,24 @@ def _verdict_fields(
     open_results = undecided(regression)
     names = tuple(f"{c.metric} of {c.point}" for c in open_results)
     n_needed = replicates_to_know(open_results, question.alpha)
+    words = Names.of(after)
+    fields |= _as_compared(ledger, changes, config, last.name)
     notes = [
         *_advice_for_undecided(ledger, names, n_needed, still_held),
         *_where_losses_began(changes, still_held, last.name, name),
         *deletion_notes,
         *warnings,
         *changes.of_units,
-        *notes_on(regression),
+        *notes_on(regression, words),
+        *fields.pop("notes"),
     ]
-    fields |= _as_compared(ledger, changes, config, last.name)
-    words = Names.of(after)
-    notes = [*map(words.in_text, notes), *fields.pop("notes")]
     return fields | {
         "status": Status.WORSE
         if regression.has_worsened
         else Status.CHANGED
         if regression.changed
         else Status.PASSED,
-        "brief": words.in_text(in_brief(regression)),
+        "brief": in_brief(regression, words),
         "is_unclear": any(
             each.verdict == Verdict.TOO_FEW and each.meaning.better == Direction.NEITHER
             for each in comparisons
@@ -212,10 +212,10 @@ def _as_compared(
     findings = changes.findings
     words = Names.titled(changes.after)
     answer = findings.answer.texts
-    worse = on_losses(changes.regression)
+    worse = on_losses(changes.regression, Names.of(changes.after, changes.regression.baselines))
     # A result can also be worse without a test, for example if it has no value any more.
     if worse and all(s.verdict != Verdict.WORSE for s in findings.answer.statements[:1]):
-        answer = list(dict.fromkeys([words.in_text(worse[0]), *answer]))
+        answer = list(dict.fromkeys([worse[0], *answer]))
     fields: dict[str, Any] = {"answer": tuple(answer), "notes": ()}
     for table in findings.overview(words):
         shown = with_factor_columns(table, words)

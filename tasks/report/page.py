@@ -179,7 +179,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         sections=sections,
         appendix=appendix,
         explanations=[*(explanations(report) if report else ()), *findings.footnotes],
-        gaps=list(map(subject.names.in_text, _gaps(subject))),
+        gaps=_gaps(subject),
         min_mean=MIN_MEAN,
         power=POWER,
         version=version("quorumlab"),
@@ -210,7 +210,7 @@ def _gaps(subject: ReportData) -> list[str]:
     if (report := subject.findings.comparison) is None:
         missing = sum(origin.planned - origin.finished for origin in subject.origins)
         return [f"{missing} runs are unfinished or invalid"] if missing else []
-    gaps = [left_out_in_words(gap) for gap in report.verdicts.left_out]
+    gaps = [left_out_in_words(gap, subject.names) for gap in report.verdicts.left_out]
     undefined = sum(c.n_undefined for c in report.verdicts.comparisons)
     if undefined:
         gaps.append(f"{undefined:,} values of the compared metrics are undefined or infinite")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import CAUTION, Caveat, in_one_string
 from quorumlab.sim_core.inference.caution_kinds import (
     Caution,
@@ -58,37 +59,40 @@ CIRCUMSTANCES = {
 }
 
 
-def worded(cautions: Iterable[Caution]) -> str:
+def worded(cautions: Iterable[Caution], names: Names = PLAIN) -> str:
     """Return cautions as one string.
 
     >>> worded([MissingRuns("b", 1, 10, has_infinity=False), Circumstance.TOO_FEW_FOR_A_FACT])
     '1 of 10 runs of b has no value; two replicates can agree by chance, so run more'
     """
-    return in_one_string(caveats_of(cautions))
+    return in_one_string(caveats_of(cautions, names))
 
 
-def with_caution(claim: str, cautions: Cautions) -> str:
+def with_caution(claim: str, cautions: Cautions, names: Names) -> str:
     """Return a sentence followed by its cautions, if it has any."""
-    return f"{claim}. {CAUTION} {worded(cautions)}" if cautions else claim
+    return f"{claim}. {CAUTION} {worded(cautions, names)}" if cautions else claim
 
 
-def caveats_of(cautions: Iterable[Caution]) -> tuple[Caveat, ...]:
+def caveats_of(cautions: Iterable[Caution], names: Names) -> tuple[Caveat, ...]:
     """Return the words of each caution."""
-    return tuple(map(_caveat, cautions))
+    return tuple(_caveat(caution, names) for caution in cautions)
 
 
-def _caveat(caution: Caution) -> Caveat:
+def _caveat(caution: Caution, names: Names) -> Caveat:
     match caution:
         case Circumstance():
             return CIRCUMSTANCES[caution]
         case MissingRuns():
-            return _of_missing_runs(caution)
+            return _of_missing_runs(caution, names)
         case MoreMissing(labels):
-            return Caveat(f"values are also missing for {some(labels)}", points=first_few(labels))
+            gist = f"values are also missing for {names.some(labels)}"
+            return Caveat(gist, points=first_few(labels))
         case NoResultsYet(labels):
-            return Caveat(f"there are no results yet for {some(labels)}", points=first_few(labels))
+            gist = f"there are no results yet for {names.some(labels)}"
+            return Caveat(gist, points=first_few(labels))
         case MissingSeeds(label, other, n_missing, n_seeds):
-            gist = f"{label} has no run for {n_missing} of the {n_seeds} seeds of {other}"
+            seeds = f"{n_missing} of the {n_seeds} seeds of {names.mention(other)}"
+            gist = f"{names.mention(label)} has no run for {seeds}"
             return Caveat(gist, points=(label, other))
         case UnusedValues(n_missing, n_all, are_draws):
             unit = "draws" if are_draws else "runs of a point"
@@ -110,31 +114,34 @@ def _caveat(caution: Caution) -> Caveat:
                 "collects, set collect.again=false",
             )
         case EarlyEnds():
-            return _of_early_ends(caution)
+            return _of_early_ends(caution, names)
         case DroppedEarly(label, n_replicates):
             return Caveat(
-                f"the selection dropped {label} after {n_replicates:,} replicates",
+                f"the selection dropped {names.mention(label)} after {n_replicates:,} replicates",
                 ", and the others did worse later. Repeat it with a larger experiment.replicates",
                 (label,),
             )
         case DoubtfulLoser(label, reasons):
-            return Caveat(f"{label} may be ruled out wrongly", "", (label,), caveats_of(reasons))
-        case Confounded(names):
-            return Caveat(f"the points also differ in {some(names)}", ", which may be the cause")
+            gist = f"{names.mention(label)} may be ruled out wrongly"
+            return Caveat(gist, "", (label,), caveats_of(reasons, names))
+        case Confounded(keys):
+            return Caveat(f"the points also differ in {some(keys)}", ", which may be the cause")
 
 
-def _of_missing_runs(missing: MissingRuns) -> Caveat:
+def _of_missing_runs(missing: MissingRuns, names: Names) -> Caveat:
     verb = "has" if missing.n_missing == 1 else "have"
     noun = "finite value" if missing.has_infinity else "value"
     other = missing.of_other
     return Caveat(
-        f"{missing.n_missing} of {missing.n_runs} runs of {missing.label} {verb} no {noun}",
-        f", and {other.n_missing} of {other.n_runs} of {other.label}" if other else "",
+        f"{missing.n_missing} of {missing.n_runs} runs of {names.mention(missing.label)} {verb} no {noun}",
+        f", and {other.n_missing} of {other.n_runs} of {names.mention(other.label)}"
+        if other
+        else "",
         (missing.label,),
     )
 
 
-def _of_early_ends(caution: EarlyEnds) -> Caveat:
+def _of_early_ends(caution: EarlyEnds, names: Names) -> Caveat:
     early = caution.early_ends
     where = f"{min(early):g}" + (f" to {max(early):g}" if max(early) > min(early) else "")
     common_metric, last_metric = (
@@ -142,7 +149,7 @@ def _of_early_ends(caution: EarlyEnds) -> Caveat:
         for window in (f"[:{int(caution.common_step) + 1}]", "")
     )
     return Caveat(
-        f"{len(early)} of {caution.n_runs} runs of {caution.label} end at step {where}",
+        f"{len(early)} of {caution.n_runs} runs of {names.mention(caution.label)} end at step {where}",
         f", not {caution.full_length:g}. To compare all runs at step {caution.common_step:g}, "
         f"pass --metric {common_metric}. If they are complete, pass --metric {last_metric}",
         (caution.label,),

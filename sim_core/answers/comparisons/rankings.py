@@ -15,6 +15,7 @@ from quorumlab.sim_core.answers.comparisons.cautions import (
     caveats_of,
 )
 from quorumlab.sim_core.answers.comparisons.verdicts import when
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import Claim, Statement, stated
 from quorumlab.sim_core.inference.caution_kinds import Circumstance
 from quorumlab.sim_core.inference.ranking import Decision, Ending, Ranking, Standing
@@ -24,7 +25,6 @@ from quorumlab.sim_core.text.formatting import (
     apart,
     first_few,
     percent,
-    some,
     with_interval,
     with_margin,
     with_range,
@@ -43,34 +43,36 @@ UNTESTED = {
 
 def ranking_sentence(ranking: Ranking) -> str:
     """Return the sentence that names the best point, with its cautions."""
-    return of_ranking(ranking).text
+    return of_ranking(ranking, PLAIN).text
 
 
-def of_ranking(ranking: Ranking) -> Statement:
+def of_ranking(ranking: Ranking, names: Names) -> Statement:
     """Return the statement that names the best point."""
-    lead = _lead(ranking)
-    end = _end(ranking)
+    lead = _lead(ranking, names)
+    end = _end(ranking, names)
     claim = Claim(lead + end.text, (ranking.standings[0].label, *end.points))
     is_clear = len(ranking.best) == 1 and not ranking.cautions
-    return stated(claim, caveats_of(ranking.cautions), lead, Verdict.BETTER if is_clear else None)
+    caveats = caveats_of(ranking.cautions, names)
+    return stated(claim, caveats, lead, Verdict.BETTER if is_clear else None)
 
 
-def _lead(ranking: Ranking) -> str:
+def _lead(ranking: Ranking, names: Names) -> str:
     first, *rest = ranking.standings
+    leader = names.mention(first.label)
     sign = 1 if ranking.meaning.better == Direction.HIGHER else -1
     superlative = "highest" if sign > 0 else "lowest"
     subject = f"{ranking.metric}{when(ranking)}"
     value = f"{_means(ranking)[0]} {ranking.meaning.unit}".rstrip()
     ahead = [other for other in rest if sign * other.mean > sign * first.mean]
     if any(first.n_missing or not other.n_missing for other in ahead):
-        return f"{first.label} leads in {subject} on the seeds that the points share"
+        return f"{leader} leads in {subject} on the seeds that the points share"
     among = " among the points with all values" if ahead else ""
     verb = "shares" if any(other.mean == first.mean for other in rest) else "has"
     mean = "mean of" if "(" in ranking.metric else "mean"
-    return f"{first.label} {verb} the {superlative} {mean} {subject} ({value}){among}"
+    return f"{leader} {verb} the {superlative} {mean} {subject} ({value}){among}"
 
 
-def _end(ranking: Ranking) -> Claim:
+def _end(ranking: Ranking, names: Names) -> Claim:
     decision = ranking.decision
     rivals = decision.rivals
     match decision.ending:
@@ -80,32 +82,32 @@ def _end(ranking: Ranking) -> Claim:
             level = percent(1 - ranking.alpha)
             return Claim(f" and is the best in this metric, with {level} confidence")
         case Ending.TIED:
-            return Claim(f" with {some(rivals)}", first_few(rivals))
+            return Claim(f" with {names.some(rivals)}", first_few(rivals))
         case Ending.COPIES:
-            return Claim(f", followed by {some(rivals)}", first_few(rivals), NOT_TESTED)
+            return Claim(f", followed by {names.some(rivals)}", first_few(rivals), NOT_TESTED)
         case Ending.OPEN:
-            return Claim(_could_be_best(rivals), first_few(rivals))
+            return Claim(_could_be_best(rivals, names), first_few(rivals))
         case Ending.NONE_RULED_OUT:
             return Claim(", but no point can be ruled out as the best")
         case Ending.MEASURED_ONCE | Ending.SINGLE_RUNS | Ending.CONSTANT:
             return Claim(f", but nothing could be tested: {UNTESTED[decision.ending]}")
         case Ending.SELECTION:
-            return _of_selection(decision)
+            return _of_selection(decision, names)
         case Ending.OVER_DRAWS:
-            return _over_draws(ranking)
+            return _over_draws(ranking, names)
 
 
-def _could_be_best(rivals: Sequence[str]) -> str:
-    return f"; {some(rivals)} could also be the best" if rivals else ""
+def _could_be_best(rivals: Sequence[str], names: Names) -> str:
+    return f"; {names.some(rivals)} could also be the best" if rivals else ""
 
 
-def _of_selection(decision: Decision) -> Claim:
+def _of_selection(decision: Decision, names: Names) -> Claim:
     _, rivals, race, waiting, _ = decision
     assert race is not None
-    undecided = f"{_could_be_best(rivals)}. The selection is undecided"
+    undecided = f"{_could_be_best(rivals, names)}. The selection is undecided"
     if waiting:
         return Claim(
-            f"{undecided}, because runs of {some(waiting)} have no result",
+            f"{undecided}, because runs of {names.some(waiting)} have no result",
             first_few(rivals) + first_few(waiting),
         )
     if rivals:
@@ -118,7 +120,7 @@ def _of_selection(decision: Decision) -> Claim:
     return Claim(f" and is the best or within {race.within:g} of it, with {level} confidence")
 
 
-def _over_draws(ranking: Ranking) -> Claim:
+def _over_draws(ranking: Ranking, names: Names) -> Claim:
     ties = ranking.decision.tied_share
     if ties == 1:
         return Claim(". Several points tie for the best in every draw")
@@ -127,7 +129,8 @@ def _over_draws(ranking: Ranking) -> Claim:
     alone = ranking.standings[0].chance_alone
     text = " and is the best in " + ("every draw" if alone == 1 else f"{percent(alone)} of draws")
     if rivals:
-        text += "; " + ", ".join(f"{label} in {percent(chances[label])}" for label in rivals)
+        shares = (f"{names.mention(label)} in {percent(chances[label])}" for label in rivals)
+        text += "; " + ", ".join(shares)
     if ties:
         text += f". Several points tie in another {percent(ties)}"
     return Claim(text, rivals)

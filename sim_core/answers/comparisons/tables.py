@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from statistics import median
 
 from quorumlab.sim_core.answers.comparisons.verdicts import amount_of
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.inference.comparison import Comparison
 from quorumlab.sim_core.inference.differences import EXACT
 from quorumlab.sim_core.inference.findings import Report, Verdicts
@@ -219,15 +220,16 @@ def pairs_in_words(report: Report) -> str:
     return f"pairs with the same {listed(columns) if columns else usual}"
 
 
-def left_out_in_words(gap: LeftOut) -> str:
+def left_out_in_words(gap: LeftOut, names: Names = PLAIN) -> str:
     """Return a line on runs that are excluded from the comparison."""
     runs = "run" if gap.n == 1 else "runs"
-    return f"{gap.point}: {gap.n} {runs} {why_left_out(gap)}"
+    return f"{names.mention(gap.point)}: {gap.n} {runs} {why_left_out(gap, names)}"
 
 
-def why_left_out(gap: LeftOut) -> str:
+def why_left_out(gap: LeftOut, names: Names = PLAIN) -> str:
     """Return the reason why some runs are excluded from the comparison."""
     if gap.compared_with is not None:
-        return f"without a partner, only from the comparison with {gap.compared_with}"
+        other = names.mention(gap.compared_with)
+        return f"without a partner, only from the comparison with {other}"
     state = gap.state if gap.state in LOST else f"not finished ({gap.state})"
     return f"{state}: {gap.error}" if gap.error else state

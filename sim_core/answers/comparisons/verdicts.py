@@ -17,6 +17,7 @@ from quorumlab.sim_core.answers.comparisons.cautions import (
     with_caution,
     worded,
 )
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import Claim, Statement, stated
 from quorumlab.sim_core.inference.caution_kinds import Cautions, Circumstance
 from quorumlab.sim_core.inference.column import Column
@@ -52,18 +53,18 @@ def when(result: Column | Comparison | Ranking) -> str:
     return AT_LAST_STEP if result.is_snapshot else ""
 
 
-def sentence_of(comparison: Comparison) -> str:
+def sentence_of(comparison: Comparison, names: Names = PLAIN) -> str:
     """Return a comparison as a sentence, with its cautions."""
-    return with_caution(claim_of(comparison).text, _separate_cautions(comparison))
+    return with_caution(claim_of(comparison, names).text, _separate_cautions(comparison), names)
 
 
-def statement_of(comparison: Comparison) -> Statement:
+def statement_of(comparison: Comparison, names: Names) -> Statement:
     """Return a comparison as a statement of an answer."""
     has_direction = comparison.is_finding or comparison.verdict == Verdict.UNCERTAIN
     return stated(
-        claim_of(comparison),
-        caveats_of(_separate_cautions(comparison)),
-        _lead(comparison) if has_direction else "",
+        claim_of(comparison, names),
+        caveats_of(_separate_cautions(comparison), names),
+        _lead(comparison, names) if has_direction else "",
         comparison.verdict if comparison.is_finding else None,
     )
 
@@ -73,15 +74,16 @@ def _separate_cautions(comparison: Comparison) -> Cautions:
     return () if comparison.verdict in EXPLAINED else comparison.cautions
 
 
-def claim_of(comparison: Comparison) -> Claim:
+def claim_of(comparison: Comparison, names: Names) -> Claim:
     """Return the sentence on a comparison without its cautions."""
-    point, baseline = points = comparison.point, comparison.baseline
+    points = comparison.point, comparison.baseline
+    point, baseline = map(names.mention, points)
     subject = _subject(comparison)
     if comparison.spread is not None and comparison.verdict in (*FINDINGS, Verdict.UNCERTAIN):
         if comparison.is_of_events:
-            return Claim(_of_events_over_draws(comparison), points)
+            return Claim(_of_events_over_draws(comparison, names), points)
         words, aside = _over_draws(comparison, comparison.spread)
-        return Claim(f"{_lead(comparison)} than {baseline} {words}", points, aside)
+        return Claim(f"{_lead(comparison, names)} than {baseline} {words}", points, aside)
     if comparison.is_finding:
         scope = "" if comparison.meaning.phrase else f" in {subject}"
         words, aside = figures_of_finding(comparison, f"with {baseline}")
@@ -89,7 +91,7 @@ def claim_of(comparison: Comparison) -> Claim:
             f"{point} is {comparison.verdict}{scope}{when(comparison)}: {words}", points, aside
         )
     subject = f"{as_subject(subject)}{when(comparison)}"
-    return Claim(f"{point} against {baseline}: {subject} {_predicate(comparison)}", points)
+    return Claim(f"{point} against {baseline}: {subject} {_predicate(comparison, names)}", points)
 
 
 def amount_of(comparison: Comparison, scale: int = 1) -> str:
@@ -113,25 +115,27 @@ def _subject(comparison: Comparison) -> str:
     return comparison.words or comparison.metric
 
 
-def _lead(comparison: Comparison) -> str:
+def _lead(comparison: Comparison, names: Names) -> str:
     """Return the start of the sentence on a finding, or on a result over draws."""
     direction = direction_of(comparison.found.difference or 0.0, comparison.meaning.better)
-    lead = f"{comparison.point} is {direction}"
+    lead = f"{names.mention(comparison.point)} is {direction}"
     if comparison.spread is None:
         return lead
     return f"for {_subject(comparison)}{when(comparison)}, {lead}"
 
 
-def _of_events_over_draws(comparison: Comparison) -> str:
+def _of_events_over_draws(comparison: Comparison, names: Names) -> str:
     estimate = comparison.found
     share, baseline_share = (
         percent(mean or 0.0) for mean in (estimate.mean, estimate.baseline_mean)
     )
-    lead = _lead(comparison)
+    lead = _lead(comparison, names)
     if not _excludes_zero(estimate):
         subject = f"{_subject(comparison)}{when(comparison)}"
-        lead = f"for {subject}, {comparison.point} does not differ clearly"
-    return f"{lead}: {share} of draws, vs {baseline_share} with {comparison.baseline}"
+        lead = f"for {subject}, {names.mention(comparison.point)} does not differ clearly"
+    return (
+        f"{lead}: {share} of draws, vs {baseline_share} with {names.mention(comparison.baseline)}"
+    )
 
 
 def _excludes_zero(estimate: Difference) -> bool:
@@ -205,12 +209,12 @@ def _in_pairs(comparison: Comparison) -> str:
     return f", in their {comparison.found.n:,} {pairs}"
 
 
-def _predicate(comparison: Comparison) -> str:
+def _predicate(comparison: Comparison, names: Names) -> str:
     """Return what a comparison without a finding says about its metric."""
     estimate = comparison.found
     verdict = comparison.verdict
     amount = amount_of(comparison)
-    reason = worded(comparison.cautions)
+    reason = worded(comparison.cautions, names)
     p = probability(comparison.p_adjusted)
     units = f"{estimate.n} pairs" if estimate.is_paired else "values"
     if verdict == Verdict.UNDEFINED:

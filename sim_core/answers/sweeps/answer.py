@@ -3,7 +3,8 @@
 Missing runs come first, because they limit all later statements. Then each outcome with a finding
 gets a sentence, in the order of the outcomes and not of their p-values. A model may have dozens of
 outcomes, so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`.
-The remaining outcomes are only named.
+The remaining outcomes are only named. Characters are counted with labels for points, so that the
+choice is the same for all `Names`.
 
 `answers/answer.py` uses this if the report is about a sweep (`Report.is_sweep`).
 """
@@ -13,10 +14,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from quorumlab.sim_core.answers.comparisons.cautions import caveats_of, on_few_replicates
-from quorumlab.sim_core.answers.comparisons.rankings import of_ranking
+from quorumlab.sim_core.answers.comparisons.rankings import of_ranking, ranking_sentence
 from quorumlab.sim_core.answers.comparisons.tradeoffs import of_tradeoff
 from quorumlab.sim_core.answers.comparisons.verdicts import AT_LAST_STEP, when
 from quorumlab.sim_core.answers.further import on_last_values
+from quorumlab.sim_core.answers.names import PLAIN, Names
 from quorumlab.sim_core.answers.statements import (
     Answer,
     Caveat,
@@ -44,9 +46,12 @@ FEW_RUNS = 20
 """Up to this many replicates, the shares of two outcomes are called rough."""
 
 
-def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) -> Answer:
+def answer_of_sweep(
+    report: Report, sweep: Sweep, further: Sequence[Statement], names: Names
+) -> Answer:
     """Return the missing runs, then each outcome's dependence on the factors, with a best point."""
-    statements = [Statement(text) for text in sentences.on_gaps(sweep)]
+    statements = [Statement(text) for text in sentences.on_gaps(sweep, names)]
+    length = sum(map(len, sentences.on_gaps(sweep, PLAIN)))
     rankings = {ranking.metric: ranking for ranking in report.rankings}
     shown = {response.metric for response in sweep.shown}
     with_findings = [
@@ -59,10 +64,7 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
     is_ranked = False
     has_groups = False
     for response in with_findings:
-        is_full = (
-            len(reported) >= MAX_RESPONSES
-            or sum(len(statement.text) for statement in statements) > ROOM
-        )
+        is_full = len(reported) >= MAX_RESPONSES or length > ROOM
         # If only one outcome is left, it gets its sentence in place of a line that names it.
         if is_full and response is not with_findings[-1]:
             break
@@ -70,38 +72,41 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
         ranking = rankings.get(response.metric)
         step = when(response.column) if is_mixed else ""
         if response.has_sentence:
-            is_brief = sum(len(statement.text) for statement in statements) > ROOM_FOR_DETAILS
-            words = sentences.on_response(sweep, response, step, is_brief=is_brief)
-            statements.append(of_response(sweep, response, words, ranking if is_ranked else None))
+            words = sentences.on_response(sweep, response, step, is_brief=length > ROOM_FOR_DETAILS)
+            best = ranking if is_ranked else None
+            statements.append(of_response(sweep, response, words, names, best))
+            length += len(of_response(sweep, response, words, PLAIN, best).text)
         if response.groups and not (has_groups and response.shown):
             text = sentences.on_groups(sweep, response)
             has_groups = True
             statements.append(Statement(text, lead=response.column.words))
+            length += len(text)
         if ranking and not is_ranked:
-            statements = [*statements, of_ranking(ranking)]
+            statements.append(of_ranking(ranking, names))
+            length += len(ranking_sentence(ranking))
             is_ranked = True
     omitted = [
         response for response in sweep.responses if all(response is not other for other in reported)
     ]
     statements += map(Statement, sentences.on_the_rest(sweep, omitted))
-    statements += map(Statement, sentences.on_lone_points(sweep))
-    statements += _read_too_late(
-        response.column for response in omitted if not response.has_finding
-    )
-    statements += map(of_ranking, () if is_ranked else report.rankings[:1])
-    statements += of_tradeoff(report.tradeoff)[:1] if report.tradeoff else []
+    statements += map(Statement, sentences.on_lone_points(sweep, names))
+    unaffected = (response.column for response in omitted if not response.has_finding)
+    statements += _read_too_late(unaffected, names)
+    if report.rankings and not is_ranked:
+        statements.append(of_ranking(report.rankings[0], names))
+    statements += of_tradeoff(report.tradeoff, names)[:1] if report.tradeoff else []
     factors = [sweep.layout.factors[axis].short_name for axis in sweep.layout.order_of_sweep]
-    names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
+    causes = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
     step = AT_LAST_STEP if report.outcomes.have_last_values and not is_mixed else ""
     legend = (
         BRACKETS if sweep.layout.is_grid and any(response.shown for response in reported) else ""
     )
     notes = tuple(filter(None, [*_notes_on_sweep(sweep), *on_last_values(report), legend]))
-    heading = f"How do the results{step} depend on {names}?"
+    heading = f"How do the results{step} depend on {causes}?"
     return Answer(heading, (*said_once(statements), *further), notes, legend)
 
 
-def _read_too_late(columns: Iterable[Column]) -> list[Statement]:
+def _read_too_late(columns: Iterable[Column], names: Names) -> list[Statement]:
     """Return a caution for the first metric that seems unaffected, but may have been reset."""
     for column in columns:
         for label in column.finite:
@@ -110,14 +115,14 @@ def _read_too_late(columns: Iterable[Column]) -> list[Statement]:
                 return [
                     stated(
                         Claim(f"{column.metric} is read at the end of the run"),
-                        caveats_of(cautions),
+                        caveats_of(cautions, names),
                     )
                 ]
     return []
 
 
 def of_response(
-    sweep: Sweep, response: Response, words: str, ranking: Ranking | None = None
+    sweep: Sweep, response: Response, words: str, names: Names, ranking: Ranking | None = None
 ) -> Statement:
     """Return the sentence on an outcome with its cautions.
 
@@ -125,11 +130,14 @@ def of_response(
         sweep: The analysed sweep.
         response: The effects on the outcome.
         words: The sentence without its cautions.
+        names: The words for points.
         ranking: If given, the sentence also names the best point of this ranking.
     """
-    cautions = [caution for effect in response.shown for caution in caveats_of(effect.cautions)]
+    cautions = [
+        caution for effect in response.shown for caution in caveats_of(effect.cautions, names)
+    ]
     cautions = list({caution.gist: caution for caution in reversed(cautions)}.values())[::-1]
-    undefined = sentences.on_undefined(sweep.layout, response)
+    undefined = sentences.on_undefined(sweep.layout, response, names)
     if undefined:
         cautions.insert(0, Caveat(undefined))
     claim = Claim(words)
@@ -140,9 +148,10 @@ def of_response(
         if n_more > 1:
             others = f", or one of {n_more:,} others"
         elif n_more == 1:
-            others = f" or {ranking.best[-1]}"
-        claim = Claim(f"{claim.words}. Best: {leader}{others}", (leader,))
-        cautions += [Caveat(caveat.gist) for caveat in caveats_of(ranking.cautions) if not n_more]
+            others = f" or {names.mention(ranking.best[-1])}"
+        claim = Claim(f"{claim.words}. Best: {names.mention(leader)}{others}", (leader,))
+        if not n_more:
+            cautions += [Caveat(caveat.gist) for caveat in caveats_of(ranking.cautions, names)]
     return stated(claim, cautions, response.column.words)._replace(metric=response.metric)
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from quorumlab.sim_core.answers.names import Names
 from quorumlab.sim_core.answers.sweeps.clauses import (
     clause_of_claims,
     clause_of_effect,
@@ -27,11 +28,13 @@ from quorumlab.sim_core.results.records.courses import Pattern
 from quorumlab.sim_core.settings.metrics.outcomes import SETTING, as_subject
 from quorumlab.sim_core.text.formatting import (
     distinct,
+    first_few,
     percent,
     plain,
     probability,
     some,
 )
+from quorumlab.sim_core.text.messages import joined
 
 MAX_CLAUSES = 3
 NOTABLE = 0.01
@@ -276,7 +279,7 @@ def on_fit(response: Response) -> Iterator[str]:
         yield text
 
 
-def on_gaps(sweep: Sweep) -> Iterator[str]:
+def on_gaps(sweep: Sweep, names: Names) -> Iterator[str]:
     """Say which of the planned runs and points are missing."""
     layout = sweep.layout
     column = sweep.lead.column
@@ -284,7 +287,7 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
     lost = {label: runs.n_lost for label, runs in column.points.items()}
     n_lost = sum(lost.values())
     if n_lost:
-        where = _where(layout, [bool(lost[label]) for label in layout.labels])
+        where = _where(layout, [bool(lost[label]) for label in layout.labels], names)
         text = f"{n_lost:,} of {n_runs:,} runs failed, {where}. The answer is about the others"
         has_unknown = any(
             lost[label]
@@ -297,50 +300,52 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
         )
     late = [not column.points[label] for label in layout.labels]
     if any(late):
-        yield f"there are no results yet {_where(layout, late)}"
+        yield f"there are no results yet {_where(layout, late, names)}"
     sizes = [len(column.finite.get(label, ())) for label in layout.labels]
     if layout.is_grid and 0 < sizes.count(1) < sum(size > 1 for size in sizes):
-        where = _where(layout, [size == 1 for size in sizes])
+        where = _where(layout, [size == 1 for size in sizes], names)
         yield f"only one run has a result {where}. The table shows it, but the findings leave it out"
 
 
-def on_lone_points(sweep: Sweep) -> Iterator[str]:
+def on_lone_points(sweep: Sweep, names: Names) -> Iterator[str]:
     """Report the leading outcome at points that no claim about a factor uses, such as a control."""
     layout = sweep.layout
     column = sweep.lead.column
     cells = layout.cells_on_no_line if layout.is_grid else []
     labels = dict.fromkeys([*layout.controls, *(layout.labels[cell] for cell in cells)])
-    means = [
-        f"{plain(mean_of(column.finite[label]))} at {label}"
-        for label in labels
-        if label in column.finite
-    ]
+    means = {
+        label: plain(mean_of(column.finite[label])) for label in labels if label in column.finite
+    }
     if means:
+        n_named = len(first_few([f"{mean} at {label}" for label, mean in means.items()]))
+        located = (names.in_list(label, f"{mean} at ") for label, mean in means.items())
         subject = "that point, which differs" if len(means) == 1 else "those points, which differ"
         yield (
-            f"{as_subject(column.words)} is {some(means)}. The claims about factors leave out "
+            f"{as_subject(column.words)} is {joined(located, limit=n_named)}. The claims about factors leave out "
             f"{subject} from all others in several factors"
         )
 
 
-def on_undefined(layout: Layout, response: Response) -> str:
+def on_undefined(layout: Layout, response: Response, names: Names) -> str:
     """Say which finished runs have no finite value of a metric, if any."""
     lacking = response.n_undefined
     n_finite = sum(map(len, response.column.finite.values()))
     n_lacking = sum(lacking.values())
     if not n_lacking:
         return ""
-    where = _where(layout, [bool(lacking[label]) for label in layout.labels])
+    where = _where(layout, [bool(lacking[label]) for label in layout.labels], names)
     verb = "has" if n_lacking == 1 else "have"
     return f"{n_lacking:,} of {n_lacking + n_finite:,} runs {verb} no finite value, {where}"
 
 
-def _where(layout: Layout, is_affected: Sequence[bool]) -> str:
+def _where(layout: Layout, is_affected: Sequence[bool], names: Names) -> str:
     """Describe the settings that the affected cells have in common."""
     cells = np.flatnonzero(is_affected)
     n_points = len({layout.labels[cell] for cell in cells})
     if n_points == 1:
-        point = layout.settings(cells[0]) if len(cells) == 1 else layout.labels[cells[0]]
+        point = (
+            layout.settings(cells[0]) if len(cells) == 1 else names.mention(layout.labels[cells[0]])
+        )
         return f"at {point}"
     columns = zip(layout.factors, layout.codes[cells].T, strict=True)
     # Scattered points share a range only if chance would rarely put all of them so close together.

@@ -65,10 +65,11 @@ class _Point(NamedTuple):
     def earlier(self, metric: str) -> Sequence[RunRecord]:
         return self.older[metric].runs if metric in self.older else self.was
 
+    def when(self, metric: str) -> str:
+        return f"in {self.older[metric].experiment}" if metric in self.older else "before"
+
     def baseline(self, label: str, metric: str) -> str:
-        if metric in self.older:
-            return f"{label} in {self.older[metric].experiment}"
-        return f"{label} before"
+        return f"{label} {self.when(metric)}"
 
 
 @dataclass(frozen=True)
@@ -104,6 +105,8 @@ class Regression:
 
     references: Mapping[tuple[str, str], str] = field(default_factory=dict)
     """The experiment of each point and metric whose baseline is an `Older` one."""
+    baselines: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    """The point and the time that the label of each baseline is made from, such as "before"."""
 
     def place_of(self, metric: str) -> int:
         """Return the position of a metric in the model's order."""
@@ -248,6 +251,9 @@ def compare_versions(
         other_units=other_units,
         outcomes=meanings.outcomes,
         references=references,
+        baselines={
+            each.baseline: (each.point, pairs[each.point].when(each.metric)) for each in comparisons
+        },
         repeated=_repeated(pairs, comparisons),
         fewer=frozenset(
             (comparison.point, comparison.metric)

@@ -1,12 +1,16 @@
 """Sentences and tables name a point by its values."""
 
-import pytest
-
 from quorumlab.sim_core.answers.names import Names
+from quorumlab.sim_core.answers.of_changes import findings_of_changes
+from quorumlab.sim_core.answers.of_points import findings_of_points
 from quorumlab.sim_core.answers.point_tables import with_factor_columns
 from quorumlab.sim_core.answers.tables import ReportTable, Row
+from quorumlab.sim_core.inference.changes.regression import compare_versions
 from quorumlab.sim_core.inference.factors import points_from
+from quorumlab.sim_core.inference.question import Question
+from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.results.records.record import PointOrigin
+from tests.support.statistics.run_records import record
 
 
 def words_of(points):
@@ -29,19 +33,42 @@ GRID = {
 }
 
 
-@pytest.mark.parametrize(
-    ("sentence", "expected"),
-    [
-        ("grid_birth_rate--1_rate-10 is best.", "(birth_rate -1, rate 10) is best."),
-        ("most at grid_birth_rate--1_rate--1: 3", "most at (birth_rate -1, rate -1): 3"),
-        ("run 4f (grid_birth_rate-0.5_rate-10).", "run 4f (birth_rate 0.5, rate 10)."),
-        ("use --baseline=grid_birth_rate-0.5_rate-10", None),
-        ("use --baseline grid_birth_rate-0.5_rate-10", None),
-        ("grid_birth_rate-0.5_rate-100 is unknown", None),
-    ],
-)
-def test_sentence_gets_values_and_a_command_keeps_its_label(sentence, expected):
-    assert words_of(GRID).in_text(sentence) == (expected or sentence)
+def test_brackets_keep_the_values_of_a_point_together():
+    assert words_of(GRID).mention("grid_birth_rate--1_rate-10") == "(birth_rate -1, rate 10)"
+    assert (
+        words_of(GRID).some([*GRID][:2]) == "(birth_rate -1, rate -1) and (birth_rate -1, rate 10)"
+    )
+    assert words_of(GRID).some(["a, b", "unknown"]) == "(a, b) and unknown"
+
+
+def runs_of_grid(values_of_y, rates=(1, 2)):
+    return [
+        record(f"n-{n}_rate-{rate}", k, {"y": y}, config={"parameters": {"n": n, "rate": rate}})
+        for n in (1, 2)
+        for rate in rates
+        for k, y in enumerate(values_of_y(10 * n + rate))
+    ]
+
+
+def test_sentence_gets_values_and_a_command_keeps_its_label():
+    runs = runs_of_grid(lambda mean: [mean + (k * mean % 7) / 10 for k in range(10)])
+    labels = list(dict.fromkeys(run.label for run in runs))
+    report = compare(runs, labels, Question(baseline="n-1_rate-1", metrics=("y",)))
+    answer = findings_of_points(labels, runs, report).answer
+    assert answer.heading == "Compared with (n 1, rate 1)"
+    assert any(text.startswith("(n 2, rate 2) is higher in y") for text in answer.texts)
+    assert "_rate-" not in " ".join(answer.texts)
+    assert answer.notes[-1].startswith("Note: (n 2, rate 2) differs from the baseline")
+    assert answer.notes[-1].endswith("--baseline=n-1_rate-2")
+
+
+def test_answer_on_an_edit_gives_values_for_the_earlier_runs_too():
+    before = runs_of_grid(lambda mean: [None, *(mean + k % 3 for k in range(19))], rates=(1, 2, 3))
+    after = runs_of_grid(lambda mean: [2 * mean + k % 2 for k in range(20)])
+    found = compare_versions(before, after, Question(metrics=("y",)))
+    text = " ".join(findings_of_changes("", found, before, after, 0.05).answer.texts)
+    assert "1 of 20 runs of (n 2, rate 2) before has no value" in text
+    assert text.endswith("points that are gone: (n 1, rate 3) and (n 2, rate 3)")
 
 
 def test_table_of_a_grid_has_only_its_factors():
@@ -60,12 +87,12 @@ def test_parts_and_a_control_keep_their_names():
         ["wet", "2", "7"],
         ["control", "60", "7"],
     ]
-    assert words_of(points).in_text("wet_n-2 beats control") == "(wet, n 2) beats control"
+    assert words_of(points).some(["wet_n-2", "control"]) == "(wet, n 2) and control"
 
 
 def test_name_that_does_not_spell_its_values_stays():
     points = {"rate-high": {"parameters.rate": 9}, "rate-2": {"parameters.rate": 0.02}}
-    assert words_of(points).in_text("rate-high beats rate-2") == "rate-high beats rate-2"
+    assert words_of(points).some([*points]) == "rate-high and rate-2"
     assert table_of(points) == [
         ["point", "rate", "y"],
         ["rate-high", "9", "7"],

@@ -37,7 +37,7 @@ def test_tables_show_titles_as_text(tmp_path):
     titles = {"y": r"Wait $\tau$ <b>", "load": "Load, $5 {}", "rule=fifo": r"First \in"}
     subject = subject_of(Meanings(titles=titles))
     tables = {table.title: table for table in subject.tables}
-    assert subject.tables[0].heads == ["point", "Wait τ <b>"]
+    assert subject.tables[0].heads == ("point", "Wait τ <b>")
     assert first_column(subject)[1:3] == [r"First \in, Load, $5 {} 2", "rule lifo, Load, $5 {} 1"]
     effects = tables["Effects of the factors"].rows
     assert [row.cells[0] for row in effects][:2] == ["Load, $5 {}", "rule"]

@@ -7,6 +7,7 @@ import pytest
 
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.comparisons.tradeoffs import of_tradeoff
+from quorumlab.sim_core.answers.names import PLAIN
 from tests.support.statistics.claims import rates
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 
@@ -119,7 +120,7 @@ def test_one_point_that_dominates_all_others_is_named():
 
     runs = runs_of(shop, grid(speed=[1, 2, 3], waste=[0, 1, 2]))
     report = report_of(runs, metrics=("wait:lower", "price:lower"), with_verdicts=True)
-    assert of_tradeoff(report.tradeoff)[0].claim == (
+    assert of_tradeoff(report.tradeoff, PLAIN)[0].claim == (
         "on average, every point except speed-1_waste-0 is dominated in wait and price"
     )
 

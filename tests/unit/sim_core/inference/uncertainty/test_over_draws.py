@@ -9,6 +9,7 @@ from scipy import stats
 from quorumlab.sim_core.answers.answer import answer_of
 from quorumlab.sim_core.answers.comparisons.rankings import of_ranking, ranking_rows
 from quorumlab.sim_core.answers.documents import comparison_rows, document_of
+from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.inference.question import Question
 from quorumlab.sim_core.inference.report import compare
 from quorumlab.sim_core.inference.uncertainty.ranges import percentile_of
@@ -96,7 +97,7 @@ def test_point_that_only_ever_ties_is_never_called_the_best():
     ]
     question = Question(metrics=("x:lower",), over_draws=True)
     (ranking,) = compare(runs, ["none", "some", "all"], question).rankings
-    assert of_ranking(ranking).claim.endswith(
+    assert of_ranking(ranking, PLAIN).claim.endswith(
         "the best in 80 % of draws. Several points tie in another 20 %"
     )
     assert [row[-1] for row in ranking_rows(ranking)] == [
