@@ -134,7 +134,8 @@ def compare_against(
     )
     report = Report(question, Verdicts(old, rows), warnings=tuple(warnings))
     metadata = {"answer": [answer.heading, *answer.texts], "changes": changes.causes}
-    return report, metadata | {"notes": [*notes_on(changes.regression), *changes.of_units, *notes]}
+    notes = [*notes_on(changes.regression), *map(str, changes.of_units), *notes]
+    return report, metadata | {"notes": notes}
 
 
 def have_same_points(ledger: Ledger, *names: str) -> bool:

@@ -108,12 +108,12 @@ def _title_doubts(
     return title_doubts(config, settings, [*names, *stored_series(ledger, finished)])
 
 
-def unused_titles(figure: Figure, source: Source) -> list[str]:
+def unused_titles(figure: Figure, source: Source) -> list[Doubt]:
     """Return a warning for each title of a single figure that names nothing."""
     if not figure.titles:
         return []
     names = [*_result_names(source.runs), *source.series, source.time.unit]
-    return list(map(str, doubts_of_figure(figure, source.settings, names)))
+    return list(doubts_of_figure(figure, source.settings, names))
 
 
 def _result_names(runs: Sequence[RunRecord]) -> list[str]:

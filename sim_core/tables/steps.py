@@ -139,10 +139,11 @@ def _of_several_rows(
             notes.append(f"in {metric}, runs that stopped early keep their last value")
     n_early = int((ends < ends.max()).sum())
     if courses and 0 < 2 * n_early <= len(ends):
-        warnings.append(
+        text = (
             f"{n_early:,} of {len(ends):,} runs end before {step} {ends.max():g}, the first at "
             f"{ends.min():g}. They count with their own last values"
         )
+        warnings.append(Doubt("early-ends", text))
     notes = list(dict.fromkeys(notes))
     return Reduced(frame.iloc[last], values, courses, notes, warnings, on_last_step)
 

@@ -31,6 +31,7 @@ from quorumlab.sim_core.results.stored_runs import shared_units
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.points.slices import Where, is_in_slice
 from quorumlab.sim_core.settings.metrics.outcomes import Outcome
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.formatting import some
 from quorumlab.sim_core.text.messages import shortened
 
@@ -43,7 +44,7 @@ class Changes(NamedTuple):
     regression: Regression
     findings: Findings
     before: Sequence[RunRecord]
-    of_units: list[str]
+    of_units: list[Doubt]
     """Warnings about metrics whose unit has changed."""
     after: Sequence[RunRecord] = ()
     """The new runs, with the outcomes that were compared."""
@@ -112,8 +113,8 @@ def changes_since(
     ]
     heading = f"{new} against {old}: {some(causes) if causes else 'the same files'}"
     findings = findings_of_changes(heading, regression, before, after, question.alpha)
-    unit_warnings = list(map(str, units.warnings()))
-    answer = replace(findings.answer, notes=(*findings.answer.notes, *unit_warnings))
+    unit_warnings = list(units.warnings())
+    answer = replace(findings.answer, notes=(*findings.answer.notes, *map(str, unit_warnings)))
     findings = replace(findings, answer=answer)
     return Changes(causes, regression, findings, before, unit_warnings, after, older)
 

@@ -179,7 +179,7 @@ def _verdict_fields(
         *_where_losses_began(changes, still_held, last.name, name),
         *deletion_notes,
         *warnings,
-        *changes.of_units,
+        *map(str, changes.of_units),
         *notes_on(regression, words),
         *fields.pop("notes"),
     ]

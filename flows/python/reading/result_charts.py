@@ -158,8 +158,8 @@ class ResultCharts:
             lambda _: [history.results.steps],
         )
         try:
-            for text in unused_titles(figure, source):
-                warn(text, stacklevel=4)
+            for doubt in unused_titles(figure, source):
+                warn(str(doubt), stacklevel=4)
             return tables_of(within(figure, self.config.comparison.where), source)
         finally:
             history.ledger.dispose()

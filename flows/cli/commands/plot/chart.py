@@ -160,7 +160,7 @@ def chart_of_table(
     try:
         source = Source(table.runs)
         drawn = tables_of(figure, source)
-        return drawn, [*table.notes, *table.warnings, *_warnings(figure, source)]
+        return drawn, [*table.notes, *map(str, table.warnings), *_warnings(figure, source)]
     except UserError as error:
         if not error.code.endswith("-factor"):
             raise
@@ -169,7 +169,7 @@ def chart_of_table(
 
 
 def _warnings(figure: Figure, source: Source) -> list[str]:
-    return [f"warning: {text}" for text in unused_titles(figure, source)]
+    return [f"warning: {doubt}" for doubt in unused_titles(figure, source)]
 
 
 def _expect_no_early_ends(runs: Sequence[RunRecord], step: str) -> None:

@@ -62,7 +62,7 @@ def test_named_points_and_parts_have_titles():
 def test_only_the_users_descriptions_of_metrics_are_titles():
     declared = {"y": Metric(title="Wait", unit="min")}
     of_model = subject_of(Meanings(declared))
-    assert of_model.tables[0].heads == ["point", "y (min)"]
+    assert of_model.tables[0].heads == ("point", "y (min)")
     assert first_column(of_model)[0] == "rule fifo, load 1"
     of_user = subject_of(Meanings(declared, is_described_by_user=True))
-    assert of_user.tables[0].heads == ["point", "Wait (min)"]
+    assert of_user.tables[0].heads == ("point", "Wait (min)")
