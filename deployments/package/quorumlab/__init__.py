@@ -80,8 +80,8 @@ __all__ = [
 ]
 _HOMES = {
     "flows.python.api": ["calibrate", "optimise", "run"],
-    "flows.python.load_results": ["experiments", "load"],
-    "flows.python.results": ["Results"],
+    "flows.python.reading.load_results": ["experiments", "load"],
+    "flows.python.reading.results": ["Results"],
     "sim_core.errors": ["QuorumlabError", "RunFailed", "ServiceUnavailable", "UserError"],
     "sim_core.settings.metrics.meanings": ["Direction", "Metric"],
     "sim_core.model_interface.model": ["Model", "Note"],
