@@ -29,7 +29,7 @@ from quorumlab.sim_core.built_in.engine.metrics import summarise
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.built_in.engine.traffic.datasets import STREAMS
 from quorumlab.sim_core.results.means.intervals import Interval, interval
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 
 PAGE = Path(__file__).resolve().parent / "built-in" / "detectors.md"
 BEGIN = "<!-- written by docs/write_real_data.py: begin -->"

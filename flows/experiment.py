@@ -39,12 +39,12 @@ from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.upkeep.extensions import has_lost_results, set_extension_aside
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.causes import last_printed_error
-from quorumlab.tasks.execution.failures import can_debug, debug_command
 from quorumlab.tasks.execution.orchestrator import Orchestrator
+from quorumlab.tasks.execution.progress.failures import can_debug, debug_command
 from quorumlab.tasks.history.earlier_results import compare_with_old, predecessors
 from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.name_use import Way

@@ -21,7 +21,7 @@ from quorumlab.sim_core.errors import (
     ConfigurationError,
 )
 from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.text.messages import shortened

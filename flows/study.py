@@ -25,7 +25,7 @@ from quorumlab.flows.speed.watch import with_speed
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.sim_core.ledger.access import find_experiment, note_flow_run, opened
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import Workspace

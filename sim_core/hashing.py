@@ -19,7 +19,7 @@ A user's model may catch an exception and use its arguments as a result. `meanin
 option `keep_errors`, with which those arguments count.
 
 Stored keys contain these hashes, so no function here may change what it returns for the same
-input. `runs/plan.py` shows what a whole run key consists of.
+input. `runs/planning/plan.py` shows what a whole run key consists of.
 """
 
 from __future__ import annotations

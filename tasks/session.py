@@ -24,7 +24,7 @@ from quorumlab.sim_core.ledger.experiment_locks import Presence, present
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders import temporary

@@ -24,7 +24,7 @@ from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
-from quorumlab.sim_core.runs.plan import run_key
+from quorumlab.sim_core.runs.planning.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.support.commands import warm
 from tests.support.commands.library_caches import install_caches

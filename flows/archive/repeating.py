@@ -37,7 +37,7 @@ from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.needs import Needs
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.same_run import (
     Agreement,

@@ -59,8 +59,8 @@ from quorumlab.flows.config.points.factor_checks import Compose, expect_settable
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
 from quorumlab.sim_core.model_interface.registry import experiment_config
-from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.point_maker import drawn_ends
+from quorumlab.sim_core.runs.planning.plan import Point
+from quorumlab.sim_core.runs.planning.point_maker import drawn_ends
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.early_warnings import warn_early

@@ -17,8 +17,8 @@ from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.flows.config.points.factor_checks import check_ends, given_in, refuse_unfit
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import planner_of
-from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at
+from quorumlab.sim_core.runs.planning.plan import Point
+from quorumlab.sim_core.runs.planning.point_maker import KEEP, changed_settings, value_at
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import following
 from quorumlab.sim_core.runs.points.designs import ends_of, listed_rows, make_design

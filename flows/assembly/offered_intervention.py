@@ -34,7 +34,7 @@ from quorumlab.flows.config.parse.sweeps import key_of
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.registry import experiment_config
 from quorumlab.sim_core.model_process.protocol import APPLY
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.points.derived import following, overlap
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.early_warnings import note_early

@@ -42,8 +42,8 @@ from quorumlab.sim_core.hashing import canonical_json
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import MAX_LABEL, Point, result_relevant
-from quorumlab.sim_core.runs.point_maker import changed_settings
+from quorumlab.sim_core.runs.planning.plan import MAX_LABEL, Point, result_relevant
+from quorumlab.sim_core.runs.planning.point_maker import changed_settings
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import is_within
 from quorumlab.sim_core.settings import ExperimentConfig

@@ -22,7 +22,7 @@ from quorumlab.flows.config.points.factor_checks import (
 )
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.points import PLACE
-from quorumlab.sim_core.runs.point_maker import drawn_ends
+from quorumlab.sim_core.runs.planning.point_maker import drawn_ends
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.factors import Range
 

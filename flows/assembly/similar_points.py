@@ -30,7 +30,7 @@ from quorumlab.flows.config.compose.variables import OF_THE_PROCESS, decides_the
 from quorumlab.flows.config.parse.given import Given
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import experiment_config
-from quorumlab.sim_core.runs.point_maker import with_given
+from quorumlab.sim_core.runs.planning.point_maker import with_given
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings import ExperimentConfig
 

@@ -47,7 +47,7 @@ from quorumlab.sim_core.model_interface.registry import (
     loaded,
     model_names,
 )
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, Values, part_at
 from quorumlab.sim_core.runs.points.formulas import is_arithmetic
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened, shown

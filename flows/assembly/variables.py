@@ -8,7 +8,7 @@ from typing import Any
 
 from quorumlab.flows.config.compose.variables import OF_THE_PROCESS, decides_the_process
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.user_models.settings.external import ExternalExperiment

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.runs.plan import Point
+    from quorumlab.sim_core.runs.planning.plan import Point
     from quorumlab.sim_core.settings import ExperimentConfig
 
 

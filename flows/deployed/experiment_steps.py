@@ -31,7 +31,7 @@ from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import ConfigurationError, PrefectUnseen, QuorumlabError, RunFailed
 from quorumlab.sim_core.ledger.access import note_flow_run
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.workspace import open_workspace

@@ -33,7 +33,7 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
 from quorumlab.sim_core.model_process.calling.intervention import assignments
 from quorumlab.sim_core.model_process.protocol import APPLY
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.calibrate import CalibrateConfig

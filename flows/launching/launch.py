@@ -62,13 +62,13 @@ from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_i
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.system.machine.operating_system import expect_unix
-from quorumlab.tasks.execution.single_runs import first_runs_of, may_run_once
+from quorumlab.tasks.execution.scheduling.single_runs import first_runs_of, may_run_once
 from quorumlab.tasks.guards.shared_seeds import expect_own_seeds_ahead
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.history.name_use import Way

@@ -34,7 +34,7 @@ from quorumlab.flows.python.reading.results import Results
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.early_warnings import python_call, take_warnings

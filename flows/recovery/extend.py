@@ -14,7 +14,7 @@ from quorumlab.flows.config.parse.spelling import quote_expressions, quote_optio
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import shown
 

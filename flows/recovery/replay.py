@@ -41,25 +41,25 @@ from quorumlab.sim_core.ledger.upkeep.restoring import give_up, horizons_in_use,
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import stored_round
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.files.run_files import RunFiles, parts_of
+from quorumlab.sim_core.runs.files.small_files import StoredFile
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.records.checks import (
     damaged_tables,
     differing_columns,
     differing_tables,
 )
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
-from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
 from quorumlab.sim_core.runs.same_run import Part, RunComparison, RunContent, compare_contents
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
-from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.settings.ledger import DETAILS
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import delivering
-from quorumlab.tasks.execution.failures import can_debug
+from quorumlab.tasks.execution.progress.failures import can_debug
 from quorumlab.tasks.stages.plan import renewed
 
 Use = tuple[Experiment, RunRow]

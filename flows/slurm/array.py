@@ -41,7 +41,7 @@ from quorumlab.flows.slurm.options import (
 )
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.runs.activity import ActivityFiles
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 

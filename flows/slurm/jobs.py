@@ -33,7 +33,7 @@ from quorumlab.flows.slurm.job_choice import JOBS
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
 from quorumlab.sim_core.ledger.earlier.settings import upgrade_settings
 from quorumlab.sim_core.model_interface.registry import experiment_config
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import write_whole
 

@@ -41,7 +41,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.planner import POINT_MB, RUN_MB
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.host_lock import lock_for_this_host, waiting_for_other_hosts
 from quorumlab.sim_core.system.folders.project import project_folder

@@ -39,7 +39,7 @@ from quorumlab.sim_core.answers.speed import change_in_words, growth_in_words
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.inference.changes.speed import Verdict
 from quorumlab.sim_core.inference.changes.speed_growth import growth_of
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed

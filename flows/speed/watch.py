@@ -42,7 +42,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import collect_results
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.durations import in_units

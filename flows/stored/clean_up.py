@@ -46,7 +46,7 @@ from quorumlab.sim_core.ledger.upkeep.shorter_tables import (
 )
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
+from quorumlab.sim_core.runs.files.run_files import RunFiles, attempt_name, stored_files
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.ledger import RetentionConfig
 from quorumlab.sim_core.system.folders import temporary

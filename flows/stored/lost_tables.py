@@ -16,8 +16,8 @@ from dataclasses import replace
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.ledger.run_queries import each_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
 from quorumlab.sim_core.system.folders.workspace import write_whole

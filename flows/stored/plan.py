@@ -11,7 +11,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of, planner_of
 from quorumlab.sim_core.methods.history import stored_round
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.simulate import RunSpec
 

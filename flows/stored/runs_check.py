@@ -20,8 +20,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.same_run import RunContent, compare_contents
 from quorumlab.sim_core.settings import ExperimentConfig

@@ -7,7 +7,7 @@ from pathlib import Path
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.database.location import read_ledger_settings
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 
 

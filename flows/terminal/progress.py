@@ -47,8 +47,8 @@ from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.names import PLAIN
 from quorumlab.sim_core.answers.tables import ReportTable
 from quorumlab.sim_core.model_interface.lengths import OPEN
-from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.runs.planned_runs import PointRuns
+from quorumlab.sim_core.runs.planning.plan import Plan
+from quorumlab.sim_core.runs.planning.planned_runs import PointRuns
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.causes import cause_of

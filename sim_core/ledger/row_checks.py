@@ -21,7 +21,7 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import ABSENT, experiment_config, stored_model
-from quorumlab.sim_core.runs.plan import Label, Point
+from quorumlab.sim_core.runs.planning.plan import Label, Point
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.schema import Name

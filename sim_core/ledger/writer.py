@@ -27,7 +27,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import Segment
 
 if TYPE_CHECKING:  # its locks need POSIX, and the report of a table does not

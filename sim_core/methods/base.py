@@ -53,7 +53,7 @@ from typing import Any
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.runs.plan import Point, result_relevant
+from quorumlab.sim_core.runs.planning.plan import Point, result_relevant
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metric_settings import steering_outcomes

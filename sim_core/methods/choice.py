@@ -14,7 +14,7 @@ from quorumlab.sim_core.methods.narrator import Narrator
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.methods.sweep.kind import SWEEP
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
 
 

@@ -15,7 +15,7 @@ from quorumlab.sim_core.methods.base import STEPS
 from quorumlab.sim_core.methods.continuation import Continuation
 from quorumlab.sim_core.methods.history import stored_round
 from quorumlab.sim_core.methods.planner import Planner
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings import ExperimentConfig
 

@@ -23,7 +23,7 @@ from typing import Any, ClassVar
 
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.planner import Planner
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import shortened

@@ -13,7 +13,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults, collect_results
 from quorumlab.sim_core.results.stored_runs import run_records
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn
 from quorumlab.sim_core.runs.points.slices import Where
 from quorumlab.sim_core.runs.run_row import RunRow, State

@@ -1,6 +1,6 @@
 """Turn a round into a plan: its runs with their keys, the experiment's key, and its generated name.
 
-The *experiment's key* is a hash of what the plan runs (`sim_core.runs.plan`). An experiment without a
+The *experiment's key* is a hash of what the plan runs (`sim_core.runs.planning.plan`). An experiment without a
 name is called by its title and the first eight digits of a hash, such as `shop-3fa94c01`. The same
 command must find that experiment again, also in a later release. So no hash here may ever change.
 
@@ -16,7 +16,7 @@ from typing import Any, ClassVar
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import Round
-from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.sim_core.runs.planning.plan import Plan, plan_runs
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 
 RUN_MB = 0.0021

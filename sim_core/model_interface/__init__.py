@@ -28,7 +28,7 @@ In the driver, which is the process of the command:
 
 1. `Preparation.complete` may add to the composed settings. They are then validated against
    `Model.experiment`.
-2. `Model.identity` and `Model.version` give the run keys (`runs/plan.py`).
+2. `Model.identity` and `Model.version` give the run keys (`runs/planning/plan.py`).
 3. `Model.check` may refuse the settings, and `Model.notes_on` may warn (`flows/launching/launch.py`).
 4. `Preparation.prepare` stores what workers will need (`tasks/stages/register.py`).
 
@@ -59,6 +59,7 @@ An example
 
 The other modules hold values that cross the interface: the rows of a step (`entries`), the rules
 for valid rows (`rules`), facts about a result (`details`), the files that a run has written
-(`outputs`), what a failed run has left (`evidence`), and what runs need from a machine (`needs`).
+(`outputs`), what a failed run has left (`evidence`), what runs need from a machine (`needs`), their
+`lengths`, their `seeds`, and their `warm_ups`.
 `planning_cache` lets a model remember what it finds out during steps 1 to 4.
 """

@@ -4,7 +4,7 @@ A user's model may need another Python than quorumlab, and it may crash, hang or
 run to the next. So quorumlab never imports a model into its own processes. It starts this package
 in the user's Python, in a private copy of the project, and sends requests to it. In this package,
 *quorumlab* means that other side: the driver or the worker that has started the process
-(`user_models/process/handle.py`).
+(`user_models/process/control/handle.py`).
 
 quorumlab need not be installed in the user's Python. This package therefore uses only the standard
 library of Python 3.9, and only relative imports. It looks into libraries such as Mesa and NumPy

@@ -8,9 +8,8 @@ ledger.
 
 The life of a run, with the module that does each part:
 
-1. `plan` turns the points into runs and computes their keys. `planned_runs` makes each run only
-   when it is needed. `point_maker` and `points/` fill in the values of points and of uncertain
-   inputs.
+1. `planning/` turns the points into runs and computes their keys. `points/` has the values of points
+   and of uncertain inputs.
 2. The driver asks the ledger for a result or a checkpoint with that key
    (`ledger/stored_runs/choice.py`).
 3. A worker gets a batch of runs (`worker/`), and simulates each as a series of *segments*
@@ -19,7 +18,7 @@ The life of a run, with the module that does each part:
    the model's state after its last step (`checkpoints`). A large state travels in parts
    (`large_states`).
 5. The driver signs the checkpoint of a user's model (`signatures`), stores the run's files
-   (`run_files`, `small_files`, `records`), and commits the segment to the ledger.
+   (`files/`, `records/`), and commits the segment to the ledger. `execution` counts that work.
 6. Later commands read the run as a `RunRow` (`run_row`). If the run is simulated again, `same_run`
    decides whether both results are the same.
 

@@ -27,7 +27,7 @@ The life cycle of a checkpoint:
    (`ledger/stored_runs/checkpoint_rows.py`).
 6. To resume, the driver checks the SHA-256 (`CheckpointFolder.read`), the signature, and then the
    schema and the run key (`decode`). After any `CheckpointMismatch` it tries the previous
-   checkpoint, and finally starts at step 0 (`tasks/execution/simulate_batch.py`). A bad checkpoint
+   checkpoint, and finally starts at step 0 (`tasks/execution/simulating/simulate_batch.py`). A bad checkpoint
    thus costs time, but no result is lost. The same holds if a user's class cannot be restored from
    an intact file. But if a user's program fails on the state that it has saved, the run fails with
    `ModelFailed` (`user_models/running/run.py`).

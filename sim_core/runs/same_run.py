@@ -47,9 +47,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.model_interface.simulation import Progress
+from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.run_row import INFINITE
-from quorumlab.sim_core.runs.small_files import StoredFile
 
 if TYPE_CHECKING:  # PyArrow is slow to import, and most runs have no tables
     import pyarrow as pa

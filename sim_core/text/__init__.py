@@ -5,9 +5,11 @@ stored as it is, and made safe only at each destination. For example, `P(wait>5)
 ledger, and becomes `P_wait_5_` in MLflow, which allows fewer characters.
 
 - For reading: `decoding` turns a file into text, `yaml_limits` bounds users' YAML, and `delimited`
-  has the rules of saved tables.
-- For writing: `escaping` has a function for each destination. `latex` does the same for papers, and
-  `infinity` for infinite settings in JSON.
-- For wording: `messages` has the parts of error messages, `doubts` has warnings as values,
-  `formatting` has numbers, and `durations` has lengths of time.
+  has the rules of saved tables. `matplotlib_start` refuses a `matplotlibrc` that is not UTF-8.
+- For writing: `escaping` has a function for each destination. `latex` does the same for papers,
+  `math_titles` for titles with formulas, and `infinity` for infinite settings in JSON.
+- For wording: `messages` has the parts of error messages, `formatting` has numbers, and `durations`
+  has lengths of time. `causes` tells whether two errors say the same.
+- For warnings: `doubts` has them as values, and `early_warnings` keeps those that arise before an
+  experiment exists.
 """

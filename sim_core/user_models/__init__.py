@@ -34,7 +34,7 @@ interpolations may name the model's parameters.
 
 1. `reuse/frozen.py` makes the version, and `reuse/code_hash.py` decides whether it may share stored runs.
 2. `process/loaded_model.py` makes a private copy and starts the model's process, which imports and describes
-   the model. Well-known libraries are imported once for all workers (`shared_libraries.py`).
+   the model. Well-known libraries are imported once for all workers (`process/control/`).
 3. `binding/` chooses the binding, if need be after a trial (`trials/first_steps.py`).
    `parameters/` checks the user's parameters, and adds the model's defaults to the settings.
 4. While the runs are planned, `External.check` refuses a point that cannot work, and
@@ -70,7 +70,7 @@ Where the rest is decided
 - How long a run is without `simulation.steps`: `run_length.py`, `trials/ends.py`.
 - Whether a run agrees with a plain script that calls the model itself: `trials/check.py`, `script/`.
 - Whether stored runs still hold after an edit of the project: `reuse/code_hash.py`.
-- How a value gets into a JSON, YAML, TOML, INI or Python file: `editing.py`, `edits/`.
+- How a value gets into a JSON, YAML, TOML, INI or Python file: `edits/`.
 - A change in mid-run, and sharing the steps before it: `intervention.py`, `branching.py`.
 - The user's own functions that measure a model: `reporters.py`.
 - Which environment variables a model gets: `variables.py`. What a cluster gets: `cluster.py`.

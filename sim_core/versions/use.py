@@ -23,7 +23,7 @@ change of the version counts. Results from before 0.3.0 have no `used` at all. T
 which neither agrees with a version nor contradicts one.
 
 `model_process/startup/_quorumlab_use.py` decides which code Python cannot see.
-`user_models/process/usage.py` makes a record, and `user_models/reuse/stored_use.py` reads records from the ledger.
+`user_models/process/responses/usage.py` makes a record, and `user_models/reuse/stored_use.py` reads records from the ledger.
 
 Each result has a record of its own, of a few hundred bytes. One shared list would have to travel with
 every checkpoint, Ray node, shared ledger and archive, and losing it would cost the results. Released

@@ -5,16 +5,14 @@ driver writes to the ledger. A *worker* is a process that simulates runs. It sto
 may be killed at any time. A *batch* is a list of runs that one worker gets at once. An *executor*
 (`tasks/executors`) provides the workers. Results do not depend on the choice of executor, worker or batch.
 
-`tasks/stages/simulate.py` contains the main loop that uses this package. These are the modules, in the
-order in which they are used:
+`tasks/stages/simulate.py` contains the main loop that uses this package, in this order:
 
-    choose the next runs of a study          rounds; stored_progress finds the stored results
     let leaders go before their followers    warm_ups/
-    form the next batch                      schedule; limited by room, batches and early_failure
-    start a thread for each batch            orchestrator, batch_context
-    claim, resume, and retry after a crash   simulate_batch, shared_runs
-    store the worker's results               batch_segments, deliver_outputs
-    report progress to the user              workload, unfinished_runs, failures
+    form the next batch                      scheduling/
+    start a thread for each batch            orchestrator
+    claim, simulate, store, and retry        simulating/
+    put outputs into the user's folder       deliver_outputs
+    report to the user                       progress/
 
 For example, a sweep of 200 runs on 2 cores gets two worker processes. Three batches are *in flight*
 (submitted but not ended), so that a batch is already waiting when a worker becomes free. Each batch

@@ -10,7 +10,7 @@ from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.claims import Claim
-from quorumlab.sim_core.runs.run_files import RunFiles, Sender
+from quorumlab.sim_core.runs.files.run_files import RunFiles, Sender
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.versions.delivering.delivery import Delivery
 from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord

@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, ParamSpec, TypeVar
 
 from quorumlab.sim_core.runs.activity import Activity
-from quorumlab.tasks.execution.batch_context import BatchContext
-from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.simulate_batch import simulate_batch
+from quorumlab.tasks.execution.scheduling.batches import Batch
+from quorumlab.tasks.execution.simulating.batch_context import BatchContext
+from quorumlab.tasks.execution.simulating.simulate_batch import simulate_batch
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import LOG

@@ -20,8 +20,8 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.attempts import attempts_at
 from quorumlab.sim_core.ledger.stored_runs.choice import with_result
 from quorumlab.sim_core.model_interface.project import Project, TableSizes
-from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.runs.planning.plan import Plan
+from quorumlab.sim_core.runs.planning.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import listed

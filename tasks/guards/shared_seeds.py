@@ -19,7 +19,7 @@ from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model, stored_model
 from quorumlab.sim_core.model_interface.seeds import ENOUGH_RUNS, SHARED_SEED, PointSeeds, is_factor
 from quorumlab.sim_core.results.stored_runs import seeds_of_points
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.points.designs import shared_seed_doubt
 from quorumlab.sim_core.runs.run_row import REFUSED, State
 from quorumlab.sim_core.settings import ExperimentConfig

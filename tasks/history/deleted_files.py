@@ -8,7 +8,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.ledger.upkeep.deletion import Unused
 from quorumlab.sim_core.runs.activity import ActivityFiles
-from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, remove_stored
+from quorumlab.sim_core.runs.files.run_files import RunFiles, attempt_name, remove_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.delivering.pending import DeliveryRecord
 

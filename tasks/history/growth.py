@@ -40,7 +40,7 @@ from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
+from quorumlab.sim_core.runs.planning.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.points.draws import DRAWN
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig

@@ -13,7 +13,7 @@ from quorumlab.sim_core.ledger.database.location import remember_ledger
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.upkeep.keep_old import keep_old
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import open_workspace

@@ -1,4 +1,4 @@
-"""Tell whether a stored experiment has fewer replicates than its settings say (`execution.single_runs`)."""
+"""Tell whether a stored experiment has fewer replicates than its settings say (`execution.scheduling.single_runs`)."""
 
 from __future__ import annotations
 

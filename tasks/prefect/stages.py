@@ -17,11 +17,11 @@ from prefect.states import Failed
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.tasks.execution.batch_context import BatchContext
-from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.failures import BatchHasFailures
 from quorumlab.tasks.execution.orchestrator import P, Result
-from quorumlab.tasks.execution.simulate_batch import simulate_batch
+from quorumlab.tasks.execution.progress.failures import BatchHasFailures
+from quorumlab.tasks.execution.scheduling.batches import Batch
+from quorumlab.tasks.execution.simulating.batch_context import BatchContext
+from quorumlab.tasks.execution.simulating.simulate_batch import simulate_batch
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.session import LOG
 from quorumlab.tasks.stages.compare import compare_points

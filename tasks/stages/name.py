@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.history.generated_names import with_name

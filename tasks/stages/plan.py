@@ -15,8 +15,8 @@ from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_interface.capabilities import Preparation, Sizing
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.runs.point_maker import expect_whole_runs
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.point_maker import expect_whole_runs
 from quorumlab.sim_core.runs.points.slices import settings_of_point
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings import ExperimentConfig

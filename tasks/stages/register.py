@@ -23,7 +23,7 @@ from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.settings.metrics.meanings import as_json
 from quorumlab.tasks.guards.disk_space import note_on_tables, without_result

@@ -27,7 +27,7 @@ from quorumlab.sim_core.results.outcomes.formulas import uses_length
 from quorumlab.sim_core.results.outcomes.named import expect_outcomes
 from quorumlab.sim_core.results.records.record import metric_names
 from quorumlab.sim_core.results.stored_runs import run_records
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.text.durations import in_units

@@ -10,15 +10,15 @@
    not ended), waits for a batch to end, and submits the next. `Room` keeps the runs within the
    available CPUs and memory, and `Adaptation` adjusts the number and size of batches to the
    machine's load.
-4. Each batch passes its results to the `LedgerWriter` (`execution.simulate_batch`).
+4. Each batch passes its results to the `LedgerWriter` (`execution.simulating.simulate_batch`).
 
 Batches are formed as workers become free, not all in advance, because their size depends on how
 long the runs turn out to take. Runs can also join the schedule late, for three reasons. A batch may
 hand runs back. Runs that share a warm-up come in phases (`execution.warm_ups`). And another
 command may abandon runs that its experiment shares with this experiment.
 
-A model that draws no random numbers may need only its first replicate (`execution.single_runs`).
-A round ends early if its first runs all fail with the same error (`execution.early_failure`).
+A model that draws no random numbers may need only its first replicate (`execution.scheduling.single_runs`).
+A round ends early if its first runs all fail with the same error (`execution.scheduling.early_failure`).
 """
 
 from __future__ import annotations
@@ -40,25 +40,25 @@ from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.sim_core.runs.prefixes import has_warm_ups
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.metric_settings import named_metrics
 from quorumlab.sim_core.versions.delivering.delivery import Delivery
 from quorumlab.sim_core.versions.private_copy.copies import remove_abandoned
-from quorumlab.tasks.execution.batch_context import BatchContext
-from quorumlab.tasks.execution.batches import Adaptation, Batch
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
-from quorumlab.tasks.execution.early_failure import EarlyFailure
-from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
-from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.execution.room import Room
-from quorumlab.tasks.execution.schedule import Backlog, Schedule
-from quorumlab.tasks.execution.single_runs import RUNS_ONCE, FirstRuns, first_runs_of
-from quorumlab.tasks.execution.stored_progress import announce_round
-from quorumlab.tasks.execution.workload import Workload
+from quorumlab.tasks.execution.progress.failures import BatchHasFailures, Failures
+from quorumlab.tasks.execution.progress.isolation_cost import IsolationCost
+from quorumlab.tasks.execution.progress.workload import Workload
+from quorumlab.tasks.execution.scheduling.batches import Adaptation, Batch
+from quorumlab.tasks.execution.scheduling.early_failure import EarlyFailure
+from quorumlab.tasks.execution.scheduling.room import Room
+from quorumlab.tasks.execution.scheduling.schedule import Backlog, Schedule
+from quorumlab.tasks.execution.scheduling.single_runs import RUNS_ONCE, FirstRuns, first_runs_of
+from quorumlab.tasks.execution.scheduling.stored_progress import announce_round
+from quorumlab.tasks.execution.simulating.batch_context import BatchContext
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.executors.open_executor import describe_start, open_executor
 from quorumlab.tasks.guards.shared_seeds import SeedWatch, refusing_shared_seeds
@@ -128,7 +128,7 @@ def simulate(
                     stack.callback(stages.close)
                     dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
                 # A search expects some points to fail, and a repeated command must not stop again
-                # at the runs that failed the first time. See `execution/early_failure.py`.
+                # at the runs that failed the first time. See `execution/scheduling/early_failure.py`.
                 explores = method_of(session.config).traits.explores
                 may_give_up = not explores and stored.is_untouched
                 description = f"simulating {len(missing)} more runs" if executed else "simulating"

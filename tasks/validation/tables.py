@@ -21,10 +21,10 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.series import read_series
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.lengths import stored_steps
+from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
-from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
 from quorumlab.sim_core.settings.metrics.names import under_own_names
 from quorumlab.sim_core.settings.validation import RUNS, STEPS

@@ -17,7 +17,7 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.speed.benchmarks.measuring import Case
 from quorumlab.flows.speed.benchmarks.running import benchmark
 from quorumlab.flows.speed.benchmarks.samples import measure_here, seconds_of
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 
 RUNS = 200

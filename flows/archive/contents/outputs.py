@@ -23,9 +23,9 @@ from quorumlab.flows.archive.contents.needs import UNUSED, Needs
 from quorumlab.flows.archive.contents.privacy import is_secret
 from quorumlab.flows.archive.contents.project import CONFIDENTIAL, EXCLUDED, ProjectFiles
 from quorumlab.sim_core.model_interface.outputs import WRITTEN
-from quorumlab.sim_core.runs.run_files import PRINTED, RunFiles
+from quorumlab.sim_core.runs.files.run_files import PRINTED, RunFiles
+from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.run_row import RunRow
-from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.system.folders.workspace import write_whole
 
 COPIED = "runs made it from a file that is left out"

@@ -20,9 +20,9 @@ from quorumlab.flows.archive.contents.names import Names
 from quorumlab.flows.archive.contents.outputs import COPIED, RunFile
 from quorumlab.flows.archive.contents.privacy import is_secret
 from quorumlab.flows.archive.contents.project import CONFIDENTIAL, ProjectFiles
+from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_row import RunRow
-from quorumlab.sim_core.runs.small_files import StoredFile
 
 PRIVATE_PATH = "it has a path of this machine, or names a file that is left out"
 

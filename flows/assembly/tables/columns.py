@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.flows.config.files.project_files import leaves
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.runs.point_maker import KEEP
+from quorumlab.sim_core.runs.planning.point_maker import KEEP
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.text.messages import expect_known, listed, shown

@@ -23,7 +23,7 @@ from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
-from quorumlab.sim_core.runs.point_maker import KEEP
+from quorumlab.sim_core.runs.planning.point_maker import KEEP
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.uncertainty import MAX_TABLE_CHARACTERS
 from quorumlab.sim_core.system.folders.project import project_folder

@@ -23,7 +23,7 @@ from typing import Any
 from quorumlab.flows.config.files.project_files import leaves
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.points.derived import (
     ABSENT,
     INTERPOLATIONS,

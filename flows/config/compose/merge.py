@@ -59,7 +59,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.lengths import STEPS, tied_parameter
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_interface.registry import MODELS, load_model, model_names
-from quorumlab.sim_core.runs.point_maker import value_at
+from quorumlab.sim_core.runs.planning.point_maker import value_at
 from quorumlab.sim_core.runs.points.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.points.formulas import RESOLVER, calculated, for_omegaconf
 from quorumlab.sim_core.schema import copied

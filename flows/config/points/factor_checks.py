@@ -15,8 +15,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.registry import experiment_config, load_model
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
-from quorumlab.sim_core.runs.plan import STEPS_ARE_NO_FACTOR
-from quorumlab.sim_core.runs.point_maker import KEEP, value_at, with_given
+from quorumlab.sim_core.runs.planning.plan import STEPS_ARE_NO_FACTOR
+from quorumlab.sim_core.runs.planning.point_maker import KEEP, value_at, with_given
 from quorumlab.sim_core.runs.points.derived import ABSENT, INTERPOLATIONS, is_within, part_at
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.settings import ExperimentConfig

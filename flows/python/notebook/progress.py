@@ -16,7 +16,7 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.answers.findings import Findings
 from quorumlab.sim_core.answers.tables import ReportTable
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.templates import template
 from quorumlab.tasks.session import Session

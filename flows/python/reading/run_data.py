@@ -11,7 +11,7 @@ from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.results.records.record import RunRecord
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:

@@ -24,14 +24,14 @@ from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.planned_runs import PlannedRuns
 from quorumlab.sim_core.settings import ExecutorConfig, ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.execution.single_runs import first_runs_of, may_run_once
+from quorumlab.tasks.execution.scheduling.single_runs import first_runs_of, may_run_once
 from quorumlab.tasks.guards.disk_space import free_bytes, note_on_tables, without_result
 
 DESCRIBED_POINTS = 4

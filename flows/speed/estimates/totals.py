@@ -20,8 +20,8 @@ from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.methods.planner import POINT_MB, RUN_MB
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.runs.planning.plan import Plan
+from quorumlab.sim_core.runs.planning.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.prefixes import may_share_steps, prefix_groups, shared_steps
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb

@@ -23,7 +23,7 @@ from quorumlab.flows.speed.timing.subjects import subjects_of
 from quorumlab.flows.terminal.activity import say_what_is_shared, showing_activity
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.methods.choice import first_plan
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.worker.batch import Attachment, RunError
 from quorumlab.sim_core.settings import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.system.folders.workspace import open_workspace, write_whole

@@ -9,7 +9,7 @@ from typing import Any
 
 from quorumlab.flows.config.parse.spelling import override_value
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.runs.point_maker import value_at
+from quorumlab.sim_core.runs.planning.point_maker import value_at
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.settings.external import name_of

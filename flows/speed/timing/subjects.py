@@ -17,8 +17,8 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.runs.point_maker import value_at
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.point_maker import value_at
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace

@@ -32,7 +32,7 @@ For example, an attempt of a user's model has 100 steps, a result at 100, and ch
 
 The last two need a new attempt because steps are only ever appended (`can_append`). To simulate
 stored steps again in place could change a result that another experiment has reported. Whether a
-checkpoint can really be loaded shows only later, in `tasks/execution/simulate_batch.py`.
+checkpoint can really be loaded shows only later, in `tasks/execution/simulating/simulate_batch.py`.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.stored_runs.attempts import Attempt, Result
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.project import Project
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.ledger import DETAILS

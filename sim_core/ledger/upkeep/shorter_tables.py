@@ -10,8 +10,8 @@ from sqlalchemy import Connection, exists, select
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.stored_runs.attempts import lock_pointers
 from quorumlab.sim_core.ledger.tables import LINK_TABLES, RUNS, SUMMARIES
+from quorumlab.sim_core.runs.files.run_files import RunFiles, stored_files
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
-from quorumlab.sim_core.runs.run_files import RunFiles, stored_files
 
 
 def sizes_of_shorter_tables(ledger: Ledger) -> list[int]:

@@ -11,7 +11,7 @@ from quorumlab.sim_core.methods.base import STEPS, Method, Traits
 from quorumlab.sim_core.methods.calibration.priors import first_draw
 from quorumlab.sim_core.methods.calibration.wording import CALIBRATION, POSTERIOR, findings_of_fit
 from quorumlab.sim_core.methods.history import History, Round
-from quorumlab.sim_core.runs.plan import BASE_POINT, Point
+from quorumlab.sim_core.runs.planning.plan import BASE_POINT, Point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.settings.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.settings.metrics.names import COST

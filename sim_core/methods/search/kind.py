@@ -22,7 +22,7 @@ from quorumlab.sim_core.methods.search.wording import (
 )
 from quorumlab.sim_core.model_interface.registry import load_model
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
+from quorumlab.sim_core.runs.planning.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.points.point_values import flatten
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.schema import dump_for_key

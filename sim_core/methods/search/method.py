@@ -29,7 +29,7 @@ from quorumlab.sim_core.methods.search.wording import (
     search_answer,
 )
 from quorumlab.sim_core.results.series.steps import StepsOf
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import COST

@@ -10,8 +10,13 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
 from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_of
 from quorumlab.sim_core.results.records.record import RunRecord
-from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.point_maker import KEEP, changed_settings, value_at, with_given
+from quorumlab.sim_core.runs.planning.plan import Point
+from quorumlab.sim_core.runs.planning.point_maker import (
+    KEEP,
+    changed_settings,
+    value_at,
+    with_given,
+)
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, only_following, with_derived
 from quorumlab.sim_core.settings import ExperimentConfig

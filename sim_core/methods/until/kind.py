@@ -12,7 +12,7 @@ from quorumlab.sim_core.methods.narrator import Narrator
 from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.methods.until.method import UntilMethod
 from quorumlab.sim_core.model_interface.model import Note
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings import ExperimentConfig
 

@@ -15,7 +15,7 @@ from quorumlab.sim_core.methods.wording import on_replicates
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.registry import expect_metrics, load_model
 from quorumlab.sim_core.results.results import ExperimentResults
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.settings.prose import Cited, Sentence

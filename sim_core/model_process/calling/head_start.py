@@ -1,7 +1,7 @@
 """Import the libraries with which a model's file begins, before its next version is saved.
 
 While the user edits a model under `run --watch`, a spare process can already import Mesa, which
-takes seconds (`user_models/process/spare.py`). The process is an ordinary one that pauses in the middle of
+takes seconds (`user_models/process/control/spare.py`). The process is an ordinary one that pauses in the middle of
 the model's import. None of the user's code has run by then, so it goes on exactly as a new process
 would. If the new version begins with other imports, or a library has changed meanwhile, the process
 is given up.

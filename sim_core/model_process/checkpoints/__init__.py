@@ -63,7 +63,7 @@ Where a checkpoint goes
 -----------------------
 
 1. The model's process sends it as a response, or as a file if it has over 4 MiB (`state_file`).
-2. In quorumlab, the snapshot stays bytes. `user_models/process/resuming.py` adds what quorumlab knows about
+2. In quorumlab, the snapshot stays bytes. `user_models/process/responses/resuming.py` adds what quorumlab knows about
    the run, such as the hashes of the files that the run has read. That module also *proves* the
    first checkpoint of each code hash, by resuming it in a fresh process. If the proof fails, the worker
    keeps no more checkpoints of this model, and the user is warned now and not only after a kill. With

@@ -25,7 +25,7 @@ The rules on the project's source do not apply to `PARTS_OF_NUMPY`, once NumPy i
 models use `numpy.random`, and an unrelated script that sets a variable would slow down all their runs.
 
 A file that the model never uses can thus cost each run seconds. The runs measure that time, and the driver
-names the file if the time adds up (`tasks/execution/isolation_cost.py`).
+names the file if the time adds up (`tasks/execution/progress/isolation_cost.py`).
 
 Well-known libraries get no trial, which would double their cost. If one of them does leave a thread
 behind, each later run gets a new interpreter.

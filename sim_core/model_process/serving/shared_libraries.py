@@ -4,7 +4,7 @@ Importing Mesa takes seconds, and each worker needs a model's process in its own
 project. So the first model's process pauses in the middle of the model's import, as in
 `calling/head_start.py`: after the statements that only import well-known libraries, and before any
 of the user's code. There it becomes a `fork_server`. Each fork *moves* to the copy of the client
-that has asked for it, and goes on as a new process would. `user_models/process/shared_libraries.py` is the
+that has asked for it, and goes on as a new process would. `user_models/process/control/shared_libraries.py` is the
 client.
 
 For example, `model.py` begins with `import mesa` and `from agents import Wolf`. The fork server

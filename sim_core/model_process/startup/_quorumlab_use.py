@@ -16,7 +16,7 @@ result. Two cases need more than a path:
 
 Another Python is watched too, through `sitecustomize.py`, which needs no right to trace system calls.
 Its parent notes `CALLS_PYTHON`, and the child answers with `STARTED`. If no child answers, the call
-counts as unseen (`user_models/process/usage.py`).
+counts as unseen (`user_models/process/responses/usage.py`).
 
 This runs before a user's script, so it imports no module that the script's folder could replace.
 """

@@ -16,6 +16,8 @@ import pyarrow.parquet as pq
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.results.frame import Frame
 from quorumlab.sim_core.results.records.record import RunRecord
+from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
 from quorumlab.sim_core.runs.records.stored import (
     EMPTY,
@@ -24,9 +26,7 @@ from quorumlab.sim_core.runs.records.stored import (
     descriptions,
     table_file,
 )
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 LAST = -1

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from quorumlab.sim_core.runs.files.small_files import StoredFile
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
-from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.text.messages import shortened
 
 PARQUET_END = b"PAR1"

@@ -8,7 +8,7 @@ benefits from two optimizations, neither of which changes a result:
   them is tried again alone from its newest checkpoint, so that only the run with the error fails.
 - Runs that differ only in their intervention simulate the steps before it once (`../prefixes.py`).
 
-The driver's side of a batch is `tasks/execution/simulate_batch.py`.
+The driver's side of a batch is `tasks/execution/simulating/simulate_batch.py`.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ from quorumlab.sim_core.model_interface.capabilities import LookAhead, Sizing
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.simulation import RemoteObject, Replicate
 from quorumlab.sim_core.runs.checkpoints import next_step
+from quorumlab.sim_core.runs.files.run_files import FilePart, parts_of
 from quorumlab.sim_core.runs.prefixes import SharedSteps
-from quorumlab.sim_core.runs.run_files import FilePart, parts_of
 from quorumlab.sim_core.runs.simulate import (
     RunSpec,
     Segment,

@@ -13,8 +13,8 @@ from dataclasses import dataclass, replace
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.runs.checkpoints import Begun, CheckpointFolder
+from quorumlab.sim_core.runs.files.run_files import FilePart
 from quorumlab.sim_core.runs.large_states import LENGTH, MAGIC, LargeCheckpoint
-from quorumlab.sim_core.runs.run_files import FilePart
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.system.machine.files import start_writing_back

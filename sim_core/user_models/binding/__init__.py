@@ -5,7 +5,8 @@ that is not enough on one *trial* of a few steps. A setting of the user's always
 
 - `detect.py` decides the kind of model, the number of steps, what ends a run, and when it is read.
 - `seeds.py` decides which parameters take a seed.
-- `objects.py` finds the seeds inside the objects that a Python call passes.
+- `given_seeds.py` checks that the seeds of an experiment fit those parameters, and are not shared.
+- `attribute_advice.py` proposes a function for a class that cannot be bound as it is.
 - `states.py` decides whether agents are counted in each state.
 - `trials/` has the short runs that these decisions and the checks before an experiment need.
 

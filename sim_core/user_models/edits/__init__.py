@@ -17,6 +17,6 @@ b'rate: 1e-5\nbeds: 30  # of one ward'
 4. For each run, `Document.edited` checks the changes, and the subclass writes them. It then reads the
    new text back. If that does not give the wanted values, the change is refused.
 
-`templates.py` serves any other format, and every value that is refused here. `../editing.py` decides
+`templates.py` serves any other format, and every value that is refused here. `editing.py` decides
 which parameters go into which file.
 """

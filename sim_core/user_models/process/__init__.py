@@ -2,10 +2,11 @@
 
     pool.py           keeps the loaded models of a driver or worker
     loaded_model.py   one process, with its private copy of the project
-    handle.py         the pipe to that process, and its limits
+    control/          starts that process, talks to it, and watches it
+    request.py        builds the request for a run
+    responses/        turns the answers into what a run stores
 
-`isolation.py` decides where a run starts, and `shared_libraries.py` and `spare.py` make that start
-quicker. `request.py` builds the request for a run. Of the responses, `steps.py` reads the series,
-`resuming.py` the checkpoints, and `usage.py` and `read_variables.py` what the run has used.
-`sim_core/model_process` is the other side.
+`isolation.py` decides where a run starts. `read_variables.py` and `shared_writing.py` handle what runs
+share beyond their private copies: environment variables, and files. `sim_core/model_process` is the
+other side.
 """

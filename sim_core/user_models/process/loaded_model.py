@@ -3,14 +3,14 @@
 Importing a model can take seconds, and a run may take a millisecond. So a `LoadedModel` imports the model
 once, and serves many runs. Each run must still find the same files as the first. `ask` sees to that:
 
-1. It starts the model's process (`handle.py`) if there is none, or if the last one is no longer usable.
+1. It starts the model's process (`control/handle.py`) if there is none, or if the last one is no longer usable.
 2. It resets the private copy (`versions/private_copy/checkout.py`), unless the last run has left it untouched.
 3. It chooses how the run is kept apart from earlier ones, such as in a fork (`isolation.py`).
 4. It writes the run's parameter files into the copy, and sends the request.
 
 A process can begin in three ways. A *spare* has imported the libraries while `--watch` waited for a save
-(`spare.py`). A fork of a library server has them from another process of this machine
-(`shared_libraries.py`). Otherwise, or if either of these fails, a new interpreter starts. In each case,
+(`control/spare.py`). A fork of a library server has them from another process of this machine
+(`control/shared_libraries.py`). Otherwise, or if either of these fails, a new interpreter starts. In each case,
 the libraries are then compared with those of the version, so that no run uses other ones unnoticed.
 
 The object also remembers what runs have found out about the model, such as that it cannot resume. It lasts
@@ -45,17 +45,17 @@ from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.edits.editing import EditedFiles, is_from_before_stamps
 from quorumlab.sim_core.user_models.parameters.given import Call, call_of
 from quorumlab.sim_core.user_models.parameters.signatures import signature_of
-from quorumlab.sim_core.user_models.process.handle import ModelProcess
-from quorumlab.sim_core.user_models.process.isolation import Isolation
-from quorumlab.sim_core.user_models.process.read_variables import record_of
-from quorumlab.sim_core.user_models.process.shared_libraries import (
+from quorumlab.sim_core.user_models.process.control.handle import ModelProcess
+from quorumlab.sim_core.user_models.process.control.shared_libraries import (
     ACCEPTED,
     SOCKET,
     LibraryProcess,
     LibraryServer,
 )
+from quorumlab.sim_core.user_models.process.control.slow_import import SlowImport
+from quorumlab.sim_core.user_models.process.isolation import Isolation
+from quorumlab.sim_core.user_models.process.read_variables import record_of
 from quorumlab.sim_core.user_models.process.shared_writing import this_writer
-from quorumlab.sim_core.user_models.process.slow_import import SlowImport
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.settings.secret_values import Secrets, is_secret
 from quorumlab.sim_core.versions.mentions import absolute
@@ -65,7 +65,7 @@ from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.sim_core.versions.written import WrittenFiles
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.user_models.process.spare import Spare
+    from quorumlab.sim_core.user_models.process.control.spare import Spare
 
 log = BothLoggers(__name__)
 MAX_CALLS = 100
@@ -317,7 +317,7 @@ class LoadedModel:
 
     def as_spare(self) -> Spare:
         """Start a process that waits in this copy for the next version."""
-        from quorumlab.sim_core.user_models.process.spare import Spare
+        from quorumlab.sim_core.user_models.process.control.spare import Spare
 
         return Spare(self.checkout, self._new_process({HEAD_START: "1"}), self._conditions())
 

@@ -14,8 +14,8 @@ from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, Quorumlab
 from quorumlab.sim_core.model_process.messages import Description
 from quorumlab.sim_core.model_process.programs import parts_of
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.user_models.process.control.shared_libraries import Offer
 from quorumlab.sim_core.user_models.process.loaded_model import SPARES, LoadedModel, key_of
-from quorumlab.sim_core.user_models.process.shared_libraries import Offer
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version

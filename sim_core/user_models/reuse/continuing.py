@@ -26,7 +26,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.workspace import Workspace

@@ -158,7 +158,7 @@ def _at_checkpoints(ledger: Ledger, code_hash: str, program: str) -> Iterator[Re
 def _saved_record(ledger: Ledger, key: str, place: Stored) -> Record:
     model = load_model("external")
     folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
-    from quorumlab.sim_core.user_models.process.resuming import Saved
+    from quorumlab.sim_core.user_models.process.responses.resuming import Saved
 
     try:
         content = verified(folder.read(place), key, model, place.name)

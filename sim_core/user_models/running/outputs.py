@@ -40,13 +40,13 @@ from quorumlab.sim_core.system.machine.paths import relative_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.read_variables import joined
-from quorumlab.sim_core.user_models.process.resuming import Saved
+from quorumlab.sim_core.user_models.process.responses.resuming import Saved
+from quorumlab.sim_core.user_models.process.responses.usage import usage_of
 from quorumlab.sim_core.user_models.process.shared_writing import (
     end_writing,
     expect_no_other_writer,
     expect_steady_inputs,
 )
-from quorumlab.sim_core.user_models.process.usage import usage_of
 from quorumlab.sim_core.user_models.settings.external import name_of
 from quorumlab.sim_core.versions.fingerprints import TOO_MANY
 from quorumlab.sim_core.versions.mentions import absolute

@@ -47,7 +47,7 @@ from quorumlab.sim_core.model_interface.lengths import OPEN, stored_steps
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
-from quorumlab.sim_core.runs.run_files import PRINTED
+from quorumlab.sim_core.runs.files.run_files import PRINTED
 from quorumlab.sim_core.settings.metrics.names import stored_name
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
@@ -58,7 +58,7 @@ from quorumlab.sim_core.user_models.parameters.given import functions_by_name
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 from quorumlab.sim_core.user_models.process.request import binding_of, model_seed, prepared_request
-from quorumlab.sim_core.user_models.process.resuming import (
+from quorumlab.sim_core.user_models.process.responses.resuming import (
     Saved,
     has_same_inputs,
     prove,
@@ -66,8 +66,8 @@ from quorumlab.sim_core.user_models.process.resuming import (
     take_parts,
     unpacked,
 )
+from quorumlab.sim_core.user_models.process.responses.steps import Steps, by_name
 from quorumlab.sim_core.user_models.process.shared_writing import writing_again
-from quorumlab.sim_core.user_models.process.steps import Steps, by_name
 from quorumlab.sim_core.user_models.running.chance import may_draw_nothing
 from quorumlab.sim_core.user_models.running.outputs import NOT_KEPT, Collected, RunFolder
 from quorumlab.sim_core.user_models.running.shared_warm_up import SharedWarmUp

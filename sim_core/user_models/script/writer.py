@@ -14,7 +14,7 @@ from quorumlab.sim_core.model_process.messages import Request, Response
 from quorumlab.sim_core.model_process.protocol import Values
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 from quorumlab.sim_core.system.machine.paths import relative_name
-from quorumlab.sim_core.user_models.process.handle import DEFAULTS
+from quorumlab.sim_core.user_models.process.control.handle import DEFAULTS
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import (
     binding_of,

@@ -69,7 +69,7 @@ class Opened:
     listed: Sequence[str] = ()
     """Folders whose entries the model's code asked for."""
     used: Sequence[str] | None = None
-    """The uses, as `KIND:NAME` (see `user_models/process/usage.py`). None if they were not reported."""
+    """The uses, as `KIND:NAME` (see `user_models/process/responses/usage.py`). None if they were not reported."""
 
     @property
     def absent(self) -> set[Path]:

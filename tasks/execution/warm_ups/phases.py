@@ -36,7 +36,7 @@ from quorumlab.sim_core.runs.execution import Execution
 from quorumlab.sim_core.runs.prefixes import prefix_groups, shared_steps
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings.metrics.expressions import LENGTH
-from quorumlab.tasks.execution.schedule import Schedule
+from quorumlab.tasks.execution.scheduling.schedule import Schedule
 from quorumlab.tasks.execution.warm_ups.check import Checker
 from quorumlab.tasks.execution.warm_ups.stored import Branch, StoredWarmUps
 from quorumlab.tasks.execution.warm_ups.trust import NOTHING, Finding, Reach, Trust, Verdict

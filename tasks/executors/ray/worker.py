@@ -24,8 +24,8 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.errors import ModelFailed, RayNodeDiffers, UserError
 from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import run_key
-from quorumlab.sim_core.runs.run_files import PART_BYTES, FilePart
+from quorumlab.sim_core.runs.files.run_files import PART_BYTES, FilePart
+from quorumlab.sim_core.runs.planning.plan import run_key
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.worker.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.worker.watch import Heartbeat

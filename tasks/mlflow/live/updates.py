@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planning.plan import Plan
 from quorumlab.tasks.mlflow.messenger import END_SECONDS, Messenger, Update
 from quorumlab.tasks.mlflow.reminders import is_written, new_reminder
 from quorumlab.tasks.processes.fork_servers import fork_server

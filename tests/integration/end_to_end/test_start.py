@@ -57,7 +57,7 @@ def before_fork(command=os.getpid()):
         note("fork", threading.active_count(), sum(".db" in f for f in files), has_password, has_model)
 
 os.register_at_fork(before=before_fork)
-from quorumlab.sim_core.runs import plan
+from quorumlab.sim_core.runs.planning import plan
 keyed = plan.experiment_key
 plan.experiment_key = lambda *given: note("plan") or keyed(*given)
 import atexit

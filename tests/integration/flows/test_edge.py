@@ -11,7 +11,7 @@ import pytest
 
 from quorumlab import load
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.tasks.monitoring.sampling import read_resources
 

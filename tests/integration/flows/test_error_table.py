@@ -50,7 +50,7 @@ from quorumlab.sim_core.runs.simulate import Segment, simulate
 from quorumlab.sim_core.runs.worker.batch import RunError, simulate_jobs
 from quorumlab.sim_core.settings import ExecutorConfig
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.tasks.execution.simulate_batch import load_checkpoint
+from quorumlab.tasks.execution.simulating.simulate_batch import load_checkpoint
 from quorumlab.tasks.executors.open_executor import open_executor
 from quorumlab.tasks.executors.ray.ray_executor import RayExecutor
 from quorumlab.tasks.executors.ray.start import invent_token

@@ -9,7 +9,7 @@ from quorumlab.flows.assembly import similar_points
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from tests.support.commands.projects import write
 
 MODEL = "def run(a=1, b=0.5, c=0, rule='x', seed=0):\n    return a + b\n"

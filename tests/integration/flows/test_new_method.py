@@ -21,7 +21,7 @@ from quorumlab.sim_core.methods import choice
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.methods.kind import Kind
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.commands.inline import call
 from tests.support.own_models.scripted_model import install

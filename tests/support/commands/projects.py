@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.parse.command import choose_model
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from tests.support.commands.inline import QUICK, OutcomeListener, call, run_inline
 
 USUAL = ("experiment.replicates=1", "check_seed=false")

@@ -14,7 +14,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from quorumlab.sim_core.system.machine.processes import start_tree
-from quorumlab.sim_core.user_models.process import handle as process
+from quorumlab.sim_core.user_models.process.control import handle as process
 from tests.support.commands import warm
 
 PRELOAD = f"""

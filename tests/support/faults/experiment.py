@@ -12,7 +12,7 @@ from typing import Any
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.ledger.tables import BLOCKS
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.commands.program import Program
 

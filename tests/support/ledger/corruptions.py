@@ -17,7 +17,7 @@ from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import BLOCKS
-from quorumlab.sim_core.runs.plan import result_relevant
+from quorumlab.sim_core.runs.planning.plan import result_relevant
 from tests.support.ledger.ledger_tools import execute, open_ledger, rechain_in, register, run_specs
 
 CAMPAIGNS = [

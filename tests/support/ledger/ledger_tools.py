@@ -20,7 +20,7 @@ from quorumlab.sim_core.ledger.stored_runs.attempts import empty_attempts
 from quorumlab.sim_core.ledger.stored_runs.rows import pack_records
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.plan import run_key
+from quorumlab.sim_core.runs.planning.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
 from quorumlab.sim_core.runs.steps.hash_chain import HASH_BYTES, block_hash, first_hash
 

@@ -10,7 +10,7 @@ from sqlalchemy import text
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import Progress
-from quorumlab.sim_core.runs.plan import run_key
+from quorumlab.sim_core.runs.planning.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec
 from tests.support.own_models.scripted_model import ScriptedSettings
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.sim_core.ledger.earlier.plain_warnings import from_stored
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.runs.steps.series import decode_values
 

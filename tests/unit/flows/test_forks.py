@@ -9,8 +9,8 @@ import pytest
 
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import Plan, plan_runs
-from quorumlab.tasks.execution import schedule
+from quorumlab.sim_core.runs.planning.plan import Plan, plan_runs
+from quorumlab.tasks.execution.scheduling import schedule
 from tests.support.commands.inline import FORKED, ledger_rows, run_inline, runs_with_work
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.files.search_path import CONF
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 
 
 @pytest.mark.parametrize("profile", [path.stem for path in (CONF / "profile").glob("*.yaml")])

@@ -10,7 +10,7 @@ from quorumlab.flows.experiment import report_experiment
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.model_interface.capabilities import Sizing
-from quorumlab.sim_core.runs.plan import Point, plan_runs
+from quorumlab.sim_core.runs.planning.plan import Point, plan_runs
 from quorumlab.tasks.session import open_session
 from quorumlab.tasks.stages.register import register
 from tests.support.commands.direct import run_experiment

@@ -9,7 +9,7 @@ import pytest
 from quorumlab.sim_core.built_in.adapter.model import NETWORK, NetworkExperiment
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.runs.planning.plan import Plan, Point, plan_runs
 from quorumlab.tasks.history.growth import Growth
 
 BASE: dict[str, Any] = {

@@ -22,7 +22,7 @@ from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.results import stored_runs
 from quorumlab.sim_core.results.series import steps
 from quorumlab.sim_core.results.series import stored_series as series
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.tasks.mlflow.contents import content
 from quorumlab.tasks.mlflow.job import job_of
 from quorumlab.tasks.mlflow.parcel import Parcel

@@ -15,11 +15,11 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.ledger import experiments, run_queries
 from quorumlab.sim_core.ledger.database import engine
 from quorumlab.sim_core.model_interface import registry
-from quorumlab.sim_core.runs.plan import Point
-from quorumlab.tasks.execution.early_failure import EarlyFailure
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.execution.schedule import Schedule
-from quorumlab.tasks.execution.workload import Workload
+from quorumlab.tasks.execution.progress.workload import Workload
+from quorumlab.tasks.execution.scheduling.early_failure import EarlyFailure
+from quorumlab.tasks.execution.scheduling.schedule import Schedule
 from quorumlab.tasks.mlflow.live.tally import Tally
 from quorumlab.tasks.session import open_session
 from quorumlab.tasks.stages.plan import plan_experiment

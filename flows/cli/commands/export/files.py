@@ -26,8 +26,8 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.registry import stored_model
 from quorumlab.sim_core.model_process.protocol import valid_json
 from quorumlab.sim_core.results.series.steps import steps_in_parts
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole

@@ -17,8 +17,8 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.runs.activity import ActivityFiles, Executing
+from quorumlab.sim_core.runs.files.run_files import FAILURE, PRINTED, RunFiles
 from quorumlab.sim_core.runs.points.draws import DRAWN
-from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal, plain_output, printable

@@ -25,7 +25,7 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.system.machine.processes import crash_of
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.user_models.process.handle import DEFAULTS
+from quorumlab.sim_core.user_models.process.control.handle import DEFAULTS
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.pool import loaded_model_of
 from quorumlab.sim_core.user_models.process.request import prepared_request
@@ -36,7 +36,7 @@ from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.user_models.settings.variables import NUMBA_THREADS
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import file_differences
-from quorumlab.tasks.execution.failures import can_debug
+from quorumlab.tasks.execution.progress.failures import can_debug
 
 DEBUGGER = Path(__file__).with_name("debugger.py")
 

@@ -26,7 +26,7 @@ from quorumlab.sim_core.errors import (
     UserError,
 )
 from quorumlab.sim_core.ledger.database.snapshot import accepting_snapshot
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.machine import shell
 from quorumlab.sim_core.text.escaping import for_terminal

@@ -25,9 +25,9 @@ from quorumlab.sim_core.ledger.upkeep.retention import damage
 from quorumlab.sim_core.model_interface.lengths import stored_steps
 from quorumlab.sim_core.model_interface.registry import ABSENT
 from quorumlab.sim_core.model_interface.rules import CHAIN
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from quorumlab.sim_core.runs.records.checks import damaged_tables
 from quorumlab.sim_core.runs.records.stored import descriptions
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State
 from quorumlab.sim_core.settings.experiment import validated
 from quorumlab.sim_core.settings.validation import ValidationConfig

@@ -19,7 +19,7 @@ duration does, then each replicate is as good as a run by hand, and a note says 
 recurs exactly is a warning. It may still be chance, so that is no reason to fail the run.
 
 The check takes a short run, because repeating the longest one can double an experiment's time.
-`tasks/execution/schedule.py` chooses that run, and `ExternalRun._new_check` (`run.py`) starts the check
+`tasks/execution/scheduling/schedule.py` chooses that run, and `ExternalRun._new_check` (`run.py`) starts the check
 unless `check_seed=false`, or the run has appended to a file outside its private copy.
 """
 
@@ -45,7 +45,7 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding.trials.reporters import effects_of_reporters
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.request import binding_of, prepared_request
-from quorumlab.sim_core.user_models.process.steps import one_by_one
+from quorumlab.sim_core.user_models.process.responses.steps import one_by_one
 from quorumlab.sim_core.user_models.script.main_function import Found
 from quorumlab.sim_core.user_models.script.parts.reading import mean_of
 from quorumlab.sim_core.user_models.script.writer import script_of

@@ -6,7 +6,7 @@ import psutil
 import pytest
 
 from quorumlab.sim_core.text.early_warnings import note_early
-from quorumlab.sim_core.user_models.process import slow_import
+from quorumlab.sim_core.user_models.process.control import slow_import
 from tests.support.commands.projects import attempt, ran, write
 
 ONE_RUN = ("experiment.replicates=1", "check_seed=false")

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.model_process.serving.late_imports import PARTS_OF_NUMPY
-from quorumlab.tasks.execution import isolation_cost
+from quorumlab.tasks.execution.progress import isolation_cost
 from tests.support.commands.projects import ran, write
 
 pytestmark = pytest.mark.cold_models

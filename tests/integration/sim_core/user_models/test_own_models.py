@@ -17,7 +17,7 @@ from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.parse.command import choose_model
 from quorumlab.flows.deployed.registered import refuse_unregistered
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import Segment, simulate
 from quorumlab.sim_core.runs.worker.batch import RunError, simulate_jobs
 from quorumlab.sim_core.user_models.process.request import seed_of
@@ -171,7 +171,7 @@ def test_nothing_is_left_when_the_engine_is_killed_in_compiled_code(
     code = f"""
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.parse.refusals import choose_model, quoted
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 how = "import re; open('{tmp_path}/pid', 'w').write(str(os.getpid())); re.match('(a*)*b', 'a' * 40)"
 settings = "parameters.how=" + quoted(how), "simulation.steps=5", "experiment.replicates=1"
@@ -196,7 +196,7 @@ def test_child_in_a_session_of_its_own_ends_with_the_command(run: Run, tmp_path:
 import os
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.config.parse.refusals import choose_model, quoted
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 how = "import subprocess; child = subprocess.Popen(['sleep', '100'], start_new_session=True); "
 how += "print(child.pid, file=open('{tmp_path}/pid', 'a'), flush=True); "

@@ -12,7 +12,7 @@ import quorumlab
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_process.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.system.machine.operating_system import can_fork
-from quorumlab.sim_core.user_models.process.handle import ModelProcess
+from quorumlab.sim_core.user_models.process.control.handle import ModelProcess
 from quorumlab.sim_core.user_models.reuse import frozen
 from quorumlab.sim_core.user_models.settings.secret_values import Secrets
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.user_models.process.printed import PrintedOutput
+from quorumlab.sim_core.user_models.process.control.printed import PrintedOutput
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, first_run, ran, write
 

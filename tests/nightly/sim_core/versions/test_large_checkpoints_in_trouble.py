@@ -7,7 +7,7 @@ import pytest
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.system.machine import fault_points
-from quorumlab.tasks.execution import simulate_batch
+from quorumlab.tasks.execution.simulating import simulate_batch
 from tests.integration.sim_core.versions.test_large_checkpoints import alter, files, models, record
 from tests.support.commands.projects import write
 from tests.support.own_models.large_states import FIELD, field_by_hand

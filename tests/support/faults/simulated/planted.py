@@ -38,7 +38,7 @@ from quorumlab.sim_core.ledger.stored_runs import checkpoint_rows, choice, claim
 from quorumlab.sim_core.ledger.upkeep import retention
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
-from quorumlab.tasks.execution import batch_segments, simulate_batch
+from quorumlab.tasks.execution.simulating import batch_segments, simulate_batch
 from quorumlab.tasks.mlflow import runs as mlflow_runs
 from quorumlab.tasks.stages import publish
 from tests.support.faults.simulated.schedules import simulator

@@ -34,11 +34,11 @@ from quorumlab.sim_core.ledger.stored_runs import claims
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings.metrics.meanings import RESOURCE_METRICS
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks import session
-from quorumlab.tasks.execution import simulate_batch
+from quorumlab.tasks.execution.simulating import simulate_batch
 from quorumlab.tasks.mlflow import runs as mlflow_runs
 from quorumlab.tasks.mlflow.live.updates import LiveUpdates
 from quorumlab.tasks.stages import publish, register, simulate

@@ -17,10 +17,10 @@ from quorumlab.sim_core.ledger import tables
 from quorumlab.sim_core.ledger.database.engine import open_engine
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.worker.batch import Item, Job, simulate_jobs
-from quorumlab.tasks.execution.batch_context import BatchContext
-from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.execution.simulate_batch import simulate_batch
+from quorumlab.tasks.execution.scheduling.batches import Batch
+from quorumlab.tasks.execution.simulating.batch_context import BatchContext
+from quorumlab.tasks.execution.simulating.simulate_batch import simulate_batch
 from quorumlab.tasks.executors.executor import CLOSED, Executor
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 from tests.support.faults.simulated.machine import Machine, Process

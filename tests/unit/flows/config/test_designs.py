@@ -9,7 +9,7 @@ import pytest
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.flows.stored.settings import stored_experiment
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.sim_core.runs.planning.plan import Plan, plan_runs
 from tests.support.commands.inline import call, run_inline
 
 FLIPPER = "adversary=flipper"

@@ -11,7 +11,7 @@ import pytest
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.plan import Point, plan_runs
+from quorumlab.sim_core.runs.planning.plan import Point, plan_runs
 from tests.support.faults.refusals import refused
 
 CODE = [

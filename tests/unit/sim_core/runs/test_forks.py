@@ -14,7 +14,7 @@ from quorumlab.sim_core.runs import prefixes
 from quorumlab.sim_core.runs.prefixes import prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from quorumlab.sim_core.runs.worker.batch import Job, RunError, simulate_jobs
-from quorumlab.tasks.execution.schedule import Schedule
+from quorumlab.tasks.execution.scheduling.schedule import Schedule
 
 MakeSpec = Callable[..., RunSpec]
 N_STEPS, FORK, EVERY = 14, 7, 4

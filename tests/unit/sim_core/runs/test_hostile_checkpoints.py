@@ -18,7 +18,7 @@ from quorumlab.sim_core.errors import CheckpointMismatch
 from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
-from quorumlab.tasks.execution.simulate_batch import load_checkpoint
+from quorumlab.tasks.execution.simulating.simulate_batch import load_checkpoint
 from tests.support.faults.refusals import refused
 
 HEADERS = {

@@ -11,13 +11,13 @@ from quorumlab.sim_core.errors import (
     FileWriteError,
     WorkspaceError,
 )
+from quorumlab.sim_core.runs.files.run_files import RunFiles
+from quorumlab.sim_core.runs.files.small_files import SmallFiles
 from quorumlab.sim_core.runs.large_states import StoredParts, expand
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.points.derived import INTERPOLATIONS, with_values
 from quorumlab.sim_core.runs.points.slices import parse_where
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.signatures import KEY_FILE, signing_key
-from quorumlab.sim_core.runs.small_files import SmallFiles
 from tests.support.faults.refusals import refused
 
 

@@ -1,7 +1,7 @@
 import pytest
 
 from quorumlab.sim_core.model_process.serving.late_imports import _may_set_variables
-from quorumlab.sim_core.user_models.process import slow_import
+from quorumlab.sim_core.user_models.process.control import slow_import
 
 
 @pytest.mark.parametrize(

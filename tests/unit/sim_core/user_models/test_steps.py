@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from quorumlab.sim_core.model_process.kinds.gathering import gathered
-from quorumlab.sim_core.user_models.process.steps import Steps, by_name, one_by_one
+from quorumlab.sim_core.user_models.process.responses.steps import Steps, by_name, one_by_one
 
 METRICS = st.sampled_from(["a", "ab", "ab", "ab", "ba", ""]).flatmap(
     lambda names: st.fixed_dictionaries(dict.fromkeys(names, st.floats())).map(

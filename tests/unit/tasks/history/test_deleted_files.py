@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from quorumlab.sim_core.ledger.upkeep.deletion import Unused
-from quorumlab.sim_core.runs.run_files import FilePart, RunFiles
+from quorumlab.sim_core.runs.files.run_files import FilePart, RunFiles
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.history.deleted_files import remove_files
 

@@ -23,7 +23,7 @@ from pathlib import Path
 from quorumlab.flows.config.files.project_files import leaves
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.model_process.protocol import is_own_file
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder

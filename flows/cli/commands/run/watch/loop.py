@@ -30,7 +30,7 @@ from quorumlab.sim_core.errors import (
     RunFailed,
     UserError,
 )
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.planning.plan import Point
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace

@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.files.run_files import RunFiles
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.projects import ran, shared_project
 

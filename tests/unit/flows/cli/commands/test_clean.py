@@ -23,7 +23,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.checks.verify import verify_run
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.orchestrator import Orchestrator

@@ -18,7 +18,7 @@ from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, Ru
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.methods.search.report import Optimisation
-from quorumlab.sim_core.runs.plan import Point, plan_runs
+from quorumlab.sim_core.runs.planning.plan import Point, plan_runs
 from quorumlab.tasks.outcome import Outcome
 from tests.support.commands.direct import run_experiment
 from tests.support.commands.inline import OutcomeListener, run_inline

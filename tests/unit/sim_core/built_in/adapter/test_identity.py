@@ -13,7 +13,7 @@ from quorumlab.sim_core.built_in.adapter import identity
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.hashing import meaning
-from quorumlab.sim_core.runs.plan import experiment_key, run_key
+from quorumlab.sim_core.runs.planning.plan import experiment_key, run_key
 
 MakeConfig = Callable[..., NetworkConfig]
 

@@ -11,7 +11,7 @@ from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core import hashing
 from quorumlab.sim_core.built_in.adapter import identity
 from quorumlab.sim_core.built_in.adapter.pin import file_hashes, read_pin
-from quorumlab.sim_core.runs.plan import run_key
+from quorumlab.sim_core.runs.planning.plan import run_key
 from tests.support.network import pin
 
 RELEASED_KEY = "607c77b28cc59b22c5551a5755d6f0e1dcce0f8814a88d5f808706366b9bbb59"

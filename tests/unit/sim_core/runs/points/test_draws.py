@@ -10,7 +10,7 @@ from scipy import stats
 from quorumlab.flows.assembly.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.points.draws import draws_of
 from quorumlab.sim_core.settings.uncertainty import UncertaintyConfig
 from tests.support.commands.inline import heads, run_inline

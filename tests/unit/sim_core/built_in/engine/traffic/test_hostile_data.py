@@ -15,7 +15,7 @@ from quorumlab.sim_core.built_in.engine.settings.traffic import TableColumns
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.built_in.engine.traffic.reading import read_rows
 from quorumlab.sim_core.errors import DataError
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from tests.support.faults.refusals import refused
 
 TOO_LONG = "x" * (5_000 if sys.version_info < (3, 14) else 300)

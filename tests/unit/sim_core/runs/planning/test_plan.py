@@ -10,7 +10,7 @@ from pydantic import ValidationError
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import first_plan
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planning.plan import Plan, Point
 
 BASE: dict[str, Any] = {"simulation": {"nodes": 5, "steps": 7}, "experiment": {"replicates": 3}}
 

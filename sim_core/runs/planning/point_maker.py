@@ -27,7 +27,7 @@ from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.factors import values_at
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.runs.plan import Point
+    from quorumlab.sim_core.runs.planning.plan import Point
 
 KEEP = object()
 """Represents an empty cell, which keeps the configuration's value."""

@@ -3,7 +3,7 @@
 import pytest
 
 from quorumlab.sim_core.runs.simulate import Resources
-from quorumlab.tasks.execution.isolation_cost import IsolationCost
+from quorumlab.tasks.execution.progress.isolation_cost import IsolationCost
 
 
 def notes_of(model, isolations):

@@ -45,7 +45,12 @@ from quorumlab.sim_core.model_interface.capabilities import (
 )
 from quorumlab.sim_core.model_interface.project import Project
 from quorumlab.sim_core.model_interface.registry import expect_metrics, expect_storable, load_model
-from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns, Replicates
+from quorumlab.sim_core.runs.planning.planned_runs import (
+    KeyText,
+    PlannedRuns,
+    PointRuns,
+    Replicates,
+)
 from quorumlab.sim_core.runs.points.coordinates import Coordinates
 from quorumlab.sim_core.runs.points.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.points.point_values import Scalar, differing_settings

@@ -23,12 +23,12 @@ from quorumlab.sim_core.ledger.upkeep.deletion import release_runs
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import SeedCheck
 from quorumlab.sim_core.model_interface.registry import load_model
-from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.runs.planning.plan import Plan
+from quorumlab.sim_core.runs.planning.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.settings import ExperimentConfig
 from quorumlab.sim_core.settings.metrics.names import RESOURCES
-from quorumlab.tasks.execution.schedule import Backlog
+from quorumlab.tasks.execution.scheduling.schedule import Backlog
 from quorumlab.tasks.history.stored_replicates import IS_LATER
 from quorumlab.tasks.session import Session
 

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.assembly.compose import compose_experiment
-from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.planning.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.settings import AdaptationConfig
-from quorumlab.tasks.execution import batches
-from quorumlab.tasks.execution.batches import CALM_CHECKS, Adaptation
+from quorumlab.tasks.execution.scheduling import batches
+from quorumlab.tasks.execution.scheduling.batches import CALM_CHECKS, Adaptation
 from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS
 from tests.support.commands.direct import run_experiment
 
@@ -61,7 +61,7 @@ def test_results_do_not_depend_on_the_machine(
     limits = batches.LIMITS.model_copy(update={"memory_percent": 0.001})
     monkeypatch.setattr(batches, "LIMITS", limits)
     monkeypatch.setattr(batches, "CHECK_SECONDS", 1e-6)
-    monkeypatch.setattr("quorumlab.tasks.execution.schedule.GOOD_TOGETHER", 5)
+    monkeypatch.setattr("quorumlab.tasks.execution.scheduling.schedule.GOOD_TOGETHER", 5)
     overrides = ["profile=edge", "experiment.name=short", "experiment.replicates=9"]
     overrides += ["simulation.nodes=8", "simulation.steps=6"]
     config, points = compose_experiment([*overrides, f"workspace={tmp_path}"])

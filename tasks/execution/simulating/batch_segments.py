@@ -32,14 +32,14 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
+from quorumlab.sim_core.runs.files.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.worker.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.system.log import BothLoggers
-from quorumlab.tasks.execution.batch_context import BatchContext
-from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
+from quorumlab.tasks.execution.scheduling.batches import Batch
+from quorumlab.tasks.execution.simulating.batch_context import BatchContext
 from quorumlab.tasks.monitoring.logs import about_run
 
 LOG = BothLoggers("quorumlab.runs")

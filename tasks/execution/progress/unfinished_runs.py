@@ -12,7 +12,7 @@ from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.ledger.stored_runs.claims import Claim
 from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
-from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
+from quorumlab.sim_core.runs.files.run_files import FAILURE, PRINTED, RunFiles
 from quorumlab.sim_core.runs.worker.batch import RunError
 from quorumlab.sim_core.runs.worker.watch import Heartbeat
 from quorumlab.sim_core.text.durations import in_units

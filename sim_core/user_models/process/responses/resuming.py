@@ -36,7 +36,7 @@ from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, e
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.user_models.process.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.process.read_variables import changed_variables
-from quorumlab.sim_core.user_models.process.usage import usage_of
+from quorumlab.sim_core.user_models.process.responses.usage import usage_of
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
 from quorumlab.sim_core.versions.use import UsedFiles
 

@@ -62,13 +62,16 @@ from quorumlab.sim_core.system.machine.processes import (
     start_tree,
 )
 from quorumlab.sim_core.text.causes import OUTPUT
-from quorumlab.sim_core.user_models.process.printed import PrintedOutput
-from quorumlab.sim_core.user_models.process.shared_libraries import ForkedModel, LibraryServer
-from quorumlab.sim_core.user_models.process.stacks import stack_below
+from quorumlab.sim_core.user_models.process.control.printed import PrintedOutput
+from quorumlab.sim_core.user_models.process.control.shared_libraries import (
+    ForkedModel,
+    LibraryServer,
+)
+from quorumlab.sim_core.user_models.process.control.stacks import stack_below
 from quorumlab.sim_core.user_models.settings.secret_values import Secrets
 
 log = BothLoggers(__name__)
-WORKER = Path(__file__).parents[2] / "model_process" / "__main__.py"
+WORKER = Path(__file__).parents[3] / "model_process" / "__main__.py"
 POLL_SECONDS = 0.5
 """Interval between time and memory checks while waiting for the model."""
 MAX_SHOWN = 300

@@ -4,7 +4,7 @@ import pytest
 
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.settings import ExecutorConfig
-from quorumlab.tasks.execution.room import Room
+from quorumlab.tasks.execution.scheduling.room import Room
 
 SMALL, LARGE, HUGE = RunKind(1, 100), RunKind(3), RunKind(64)
 HEAVY, TOO_HEAVY = RunKind(1, 850), RunKind(1, 5_000)
@@ -32,7 +32,7 @@ def filled(waiting, running=(), nodes=None, num_cpus=4):
     ],
 )
 def test_machine_with_4_cpus_and_1000_mib(monkeypatch, waiting, running, started):
-    monkeypatch.setattr("quorumlab.tasks.execution.room.usable_memory_mb", lambda: 1_000)
+    monkeypatch.setattr("quorumlab.tasks.execution.scheduling.room.usable_memory_mb", lambda: 1_000)
     assert filled(waiting, running) == started
 
 

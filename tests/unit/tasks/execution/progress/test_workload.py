@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 from quorumlab.sim_core.model_interface.evidence import Look
 from quorumlab.sim_core.runs.worker.watch import Heartbeat
-from quorumlab.tasks.execution.workload import Workload
+from quorumlab.tasks.execution.progress.workload import Workload
 
 
 def runs_of(point, n):

@@ -51,16 +51,16 @@ from quorumlab.sim_core.model_interface.lengths import horizon_in_words
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.sim_core.runs.run_files import FilePart
+from quorumlab.sim_core.runs.files.run_files import FilePart
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.worker.batch import Attachment, Job, RunError, run_error
 from quorumlab.sim_core.runs.worker.watch import SLOW_SECONDS, Heartbeat
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.log import BothLoggers
-from quorumlab.tasks.execution.batch_context import BatchContext
-from quorumlab.tasks.execution.batch_segments import BatchSegments
-from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.scheduling.batches import Batch
+from quorumlab.tasks.execution.simulating.batch_context import BatchContext
+from quorumlab.tasks.execution.simulating.batch_segments import BatchSegments
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.tasks.execution.failures import Failures
-from quorumlab.tasks.execution.isolation_cost import IsolationCost
-from quorumlab.tasks.execution.schedule import Pace
-from quorumlab.tasks.execution.shared_runs import SharedRuns
-from quorumlab.tasks.execution.unfinished_runs import UnfinishedRuns
-from quorumlab.tasks.execution.workload import Workload
+from quorumlab.tasks.execution.progress.failures import Failures
+from quorumlab.tasks.execution.progress.isolation_cost import IsolationCost
+from quorumlab.tasks.execution.progress.unfinished_runs import UnfinishedRuns
+from quorumlab.tasks.execution.progress.workload import Workload
+from quorumlab.tasks.execution.scheduling.schedule import Pace
+from quorumlab.tasks.execution.simulating.shared_runs import SharedRuns
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.session import Session

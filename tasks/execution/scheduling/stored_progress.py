@@ -9,8 +9,8 @@ from sqlalchemy import ColumnElement
 from quorumlab.sim_core.ledger.experiments import LINKS
 from quorumlab.sim_core.ledger.progress import kept_steps
 from quorumlab.sim_core.ledger.run_queries import HAS_BEGUN, each_run, parts_of
-from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.runs.planning.plan import Plan
+from quorumlab.sim_core.runs.planning.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.session import Session
 

@@ -6,7 +6,7 @@ Mesa. The process pauses before any of the user's own source (`model_process/cal
 
 from __future__ import annotations
 
-from quorumlab.sim_core.user_models.process.handle import ModelProcess
+from quorumlab.sim_core.user_models.process.control.handle import ModelProcess
 from quorumlab.sim_core.versions.private_copy.checkout import Checkout
 
 

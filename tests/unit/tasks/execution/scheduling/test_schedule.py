@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.user_models.settings.external import ExternalSettings
-from quorumlab.tasks.execution.schedule import Schedule
+from quorumlab.tasks.execution.scheduling.schedule import Schedule
 
 SETTINGS = ExternalSettings.model_validate({"program": "m.py:f", "simulation": {"steps": 1}})
 

@@ -23,7 +23,7 @@ from collections.abc import Mapping, Sequence
 
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.causes import cause_of
-from quorumlab.tasks.execution.schedule import Backlog
+from quorumlab.tasks.execution.scheduling.schedule import Backlog
 
 FIRST_RUNS = 10
 """How many replicates of the first point must fail before the experiment is abandoned.

@@ -16,11 +16,11 @@ from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.model_interface import registry
 from quorumlab.sim_core.runs.execution import Execution
-from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.sim_core.runs.planning.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.worker import watch
 from quorumlab.sim_core.runs.worker.batch import Attachment, Item, Job, RunError, simulate_jobs
-from quorumlab.tasks.execution import simulate_batch as simulate
-from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.scheduling.batches import Batch
+from quorumlab.tasks.execution.simulating import simulate_batch as simulate
 from quorumlab.tasks.executors import heartbeats
 from quorumlab.tasks.executors.executor import Executor
 from quorumlab.tasks.monitoring.profilers import with_profiler

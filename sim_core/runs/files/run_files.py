@@ -38,9 +38,9 @@ from pathlib import Path
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import content_hash, sha256_of_file
 from quorumlab.sim_core.runs.activity import ActivityFiles
+from quorumlab.sim_core.runs.files.small_files import MAX_BYTES, SmallFiles, StoredFile
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.runs.small_files import MAX_BYTES, SmallFiles, StoredFile
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.system.machine.files import replace

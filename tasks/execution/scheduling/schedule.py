@@ -46,7 +46,7 @@ from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.prefixes import may_share_steps, prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.worker.watch import SLOW_SECONDS
-from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.scheduling.batches import Batch
 
 MIN_SECONDS = 0.25
 """Lower bound on the target duration of a batch.

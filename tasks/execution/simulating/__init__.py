@@ -1,0 +1,6 @@
+"""The thread of one batch: it claims the runs, sends them to a worker, and stores what comes back.
+
+`simulate_batch` is that thread, and retries after a crash. `batch_segments` passes the results to the
+ledger's writer. `batch_context` is what the batches of a round share, and `shared_runs` waits for the
+runs that another command has claimed.
+"""
