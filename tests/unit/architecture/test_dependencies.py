@@ -81,6 +81,19 @@ def test_what_is_declared_is_imported() -> None:
     assert unused == set(NOT_IMPORTED)
 
 
+def test_process_of_a_model_starts_on_the_standard_library_alone() -> None:
+    """Only a function may import a library, once the model has turned out to use it."""
+    files = list(USERS_PYTHON.rglob("*.py"))
+    names: set[str] = set()
+    for node in (node for path in files for node in ast.parse(path.read_bytes()).body):
+        if isinstance(node, ast.Import):
+            names |= {alias.name for alias in node.names}
+        elif isinstance(node, ast.ImportFrom) and not node.level:
+            names.add(str(node.module))
+    own = {path.stem for path in files if path.stem.startswith("_quorumlab")}
+    assert {name.partition(".")[0] for name in names} - sys.stdlib_module_names - own == set()
+
+
 def test_errors_name_the_extra_that_has_the_package_and_all_has_every_extra() -> None:
     assert {each.name: extra for each, extra in OPTIONAL.items()} == EXTRAS
     (everything,) = map(Requirement, PROJECT["optional-dependencies"]["all"])
