@@ -15,7 +15,7 @@
 show a finished experiment whose model no longer exists.
 
 Every stage is called through `Orchestrator.run`. The base orchestrator simply calls the stage's
-function, while `flows.launching.flow_run.PrefectOrchestrator` runs the function as a Prefect task. The order
+function, while `launching.flow_run.PrefectOrchestrator` runs it as a Prefect task. The order
 of the stages is therefore defined once, and applies with and without Prefect.
 
 A failed run does not stop the stages. The results that exist are written and published, and

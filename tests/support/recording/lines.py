@@ -15,6 +15,7 @@ VARYING_NAMES = re.compile(
 """Columns and keys whose values depend on the clock, the machine or the commit."""
 VARYING_TEXT = (
     (r"\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|\+00:00| UTC)?)?", "DATE"),
+    (r"\b[A-Z][a-z]{2} \d\d \d\d:\d\d", "DATE"),
     (r"\b\d+(\.\d+)? ?(ms|s|seconds?|kB|MB|GB)\b", "AMOUNT"),
     (r"(\d\.\d+\.\d+) \([0-9a-f]{12}\S*\)", r"\1 (COMMIT)"),
     (r"[-─━]{4,}", "----"),
