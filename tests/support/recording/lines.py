@@ -8,11 +8,13 @@ from collections import defaultdict
 import pandas as pd
 import yaml
 
+RESOURCES = ("steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds")
 VARYING_NAMES = re.compile(
-    r"wall_seconds|(^|\.)(environment|queues|utilisation|operations|issues|mlflow_run_id|machine)\b"
+    rf"{'|'.join(RESOURCES)}|^\.frozen$"
+    r"|(^|\.)(environment|queues|utilisation|operations|issues|mlflow_run_id|machine)\b"
     r"|_at$|last_run"
 )
-"""Columns and keys whose values depend on the clock, the machine or the commit."""
+"""Columns and keys whose values depend on the clock, the machine, the folder or the commit."""
 VARYING_TEXT = (
     (r"\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|\+00:00| UTC)?)?", "DATE"),
     (r"\b[A-Z][a-z]{2} \d\d \d\d:\d\d", "DATE"),
@@ -62,6 +64,8 @@ def lines_of_file(file):
 
 def _of_frame(frame):
     lines = [] if isinstance(frame.index, pd.RangeIndex) else [f"index: {frame.index.tolist()}"]
+    if "metric" in frame:
+        frame = frame[~frame["metric"].isin(RESOURCES)]
     for name, column in frame.items():
         values = [each.tolist() if hasattr(each, "tolist") else each for each in column.tolist()]
         lines.append(f"{name} ({column.dtype}): {'' if VARYING_NAMES.search(name) else values}")
