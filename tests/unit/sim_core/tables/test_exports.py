@@ -172,6 +172,13 @@ def test_members_without_a_value_are_pointed_out():
     assert "x has no value in 1 of 8 rows, first in data row 2" in str(found.warnings[0])
 
 
+def test_runs_that_end_early_are_pointed_out():
+    steps = [SEEDED.assign(step=step, weight=SCORES[:12] + step) for step in range(3)]
+    (warning,) = read(pd.concat(steps)[:-1]).warnings
+    assert not warning.is_note
+    assert str(warning).startswith("1 of 12 runs end before step 2, the first at 1")
+
+
 def test_training_scores_are_no_results_whatever_their_case():
     head = "PARAM_C,PARAMS,RANK_TEST_F,SPLIT0_TEST_F,SPLIT1_TEST_F,SPLIT0_TRAIN_F,SPLIT1_TRAIN_F"
     assert read(lines(f"{head} 1,x,2,5,6,9,8 2,y,1,7,8,9,9")).metrics == ["TEST_F"]
