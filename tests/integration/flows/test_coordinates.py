@@ -59,12 +59,12 @@ def run_in_python(name, parameters):
         ("sweep", ["-m", f"{N}=-1,2"], {"n--1": ((), "", {N: -1}), "n-2": ((), "", {N: 2})}),
         (
             "named",
-            ["-m", f"{N}=2,3", f"+points.calm=[{RULE}=b]"],
+            ["-m", f"{N}=2,3", f"+points.calm=['{RULE}=b']"],
             {"calm_n-2": ((), "calm", {N: 2}), "calm_n-3": ((), "calm", {N: 3})},
         ),
         (
             "parts",
-            [f"+points.grid=['{N}=2,3']", f"+points.control=[{N}=9]"],
+            [f"+points.grid=['{N}=2,3']", f"+points.control=['{N}=9']"],
             {
                 "grid_n-2": (("grid",), "grid", {N: 2}),
                 "grid_n-3": (("grid",), "grid", {N: 3}),
@@ -109,7 +109,7 @@ def test_values_that_a_label_cannot_hold_name_their_points():
     assert [swept for _, _, swept in stored("tricky").values()] == [
         {RULE: rule, N: n} for rule in TRICKY for n in (1, 2)
     ]
-    assert "depend on n and rule" in call("compare", "tricky", columns=400).out
+    assert "depend on rule and n" in call("compare", "tricky", columns=400).out
     labels = results.runs.groupby([RULE, N])["label"].first()
     for rule in TRICKY[:-1]:
         said = call("compare", "tricky", f"--baseline={labels[rule, 1]}", columns=400).out
@@ -117,12 +117,12 @@ def test_values_that_a_label_cannot_hold_name_their_points():
 
 
 def test_experiment_without_coordinates_has_the_same_answer_and_is_extended():
-    sweep = ("-m", *MODEL, f"+points.calm=[{RULE}=b]", f"+points.busy=[{RULE}=c]")
+    sweep = ("-m", *MODEL, f"+points.calm=['{RULE}=b']", f"+points.busy=['{RULE}=c']")
     ran(*sweep, f"{N}=1,2", name="older")
     questions = [("compare", "older"), ("compare", "older", "--baseline=calm_n-1")]
     before = [call(*words).out for words in questions]
     assert "Compared with (calm, n 1)" in before[1]
-    with closing(sqlite3.connect("workspace/ledger.sqlite")) as ledger, ledger:
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
         where = "WHERE name = 'older'"
         points = json.loads(ledger.execute(f"SELECT points FROM experiment {where}").fetchone()[0])
         for point in points:
